@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 
 namespace weir::internal {
 namespace {
@@ -19,6 +20,15 @@ bool depends_on_task(const PlanNode& node) {
   return node.kind == NodeKind::kLanes || node.parents.size() > 1 || !node.join_inputs.empty() ||
          node.orders_records || node.limits_rate || node.assumes_partitioned || node.loads_first ||
          node.keeps_null_keys;
+}
+
+// expire_after() is a second node with the table's store. Its timer follows the task's time.
+bool shares_a_store(const Plan& plan) {
+  std::set<std::string> used;
+  return std::ranges::any_of(plan.nodes, [&](const PlanNode& node) {
+    return std::ranges::any_of(
+        node.stores, [&](const std::string& store) { return !used.insert(store).second; });
+  });
 }
 
 // The nodes that write or read the topic.
@@ -83,7 +93,7 @@ std::optional<Topology> with_handovers(const Topology& topology, const std::stri
   const Plan& given = topology.plan();
   const auto has_count = [](const RepartitionTopic& topic) { return topic.partitions != 0; };
   if (!reads_only(given, input) || std::ranges::any_of(given.nodes, depends_on_task) ||
-      std::ranges::any_of(given.repartition_topics, has_count)) {
+      shares_a_store(given) || std::ranges::any_of(given.repartition_topics, has_count)) {
     return std::nullopt;
   }
   auto plan = std::make_shared<Plan>(given);

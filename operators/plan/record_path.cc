@@ -1,10 +1,22 @@
 #include "operators/plan/record_path.h"
 
+#include <weir/operators/internal/handover_node.h>
+
 #include <algorithm>
 #include <set>
 #include <string_view>
 
 namespace weir::internal {
+namespace {
+
+bool has_only_counts_behind(const Plan& plan, const PlanNode& node) {
+  return !node.children.empty() && std::ranges::all_of(node.children, [&](NodeId child) {
+    const FactoryPtr& factory = plan.nodes[child].factory;
+    return factory != nullptr && factory->only_counts();
+  });
+}
+
+}  // namespace
 
 std::vector<bool> nodes_from(const Plan& plan, NodeId node) {
   std::vector<bool> is_reached(plan.nodes.size());
@@ -20,11 +32,20 @@ std::vector<bool> nodes_from(const Plan& plan, NodeId node) {
 }
 
 bool is_only_counted(const Plan& plan, const PlanNode& source) {
-  return source.is_internal && !source.children.empty() &&
-         std::ranges::all_of(source.children, [&](NodeId child) {
-           const FactoryPtr& factory = plan.nodes[child].factory;
-           return factory != nullptr && factory->only_counts();
-         });
+  return source.is_internal && has_only_counts_behind(plan, source);
+}
+
+// The handover's only child stands for the source of the topic.
+HandoverReaders handover_readers(const NodeSlot& slot) {
+  const Plan& plan = *slot.plan;
+  const PlanNode& source = plan.nodes[plan.nodes[slot.id].children.front()];
+  if (!has_only_counts_behind(plan, source)) {
+    return HandoverReaders::kAny;
+  }
+  const std::vector<std::string>& stores = plan.nodes[source.children.front()].stores;
+  const bool is_plain = source.children.size() == 1 && stores.size() == 1 &&
+                        !plan.store(stores.front()).schema.is_timed();
+  return is_plain ? HandoverReaders::kPlainCount : HandoverReaders::kCounts;
 }
 
 RepartitionValues repartition_values(const NodeSlot& slot) {

@@ -7,9 +7,9 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <cmath>
 #include <filesystem>
 #include <fstream>
-#include <thread>
 
 namespace file_run_work_test {
 
@@ -18,6 +18,12 @@ struct Step {
   std::int64_t at = 0;
 };
 WEIR_JSON(Step, walker, at)
+
+struct Speed {
+  std::string walker;
+  double speed = 0;
+};
+WEIR_JSON(Speed, walker, speed)
 
 struct Walker {
   std::string name;
@@ -109,24 +115,52 @@ TEST_F(FileRunWork, ReportsTheFirstOfSeveralBadLines) {
   EXPECT_EQ(skipped->dropped.at("deserialization"), 3U);
 }
 
-TEST_F(FileRunWork, CallsATimeFunctionOnOneThreadAtATime) {
+// Concurrent calls, or a second copy of the function, would make its times wrong.
+TEST_F(FileRunWork, GivesATimeFunctionEveryLineInOrder) {
   write_steps(40'000, 3);
-  std::atomic<int> running = 0;
-  std::atomic<bool> overlapped = false;
+  std::atomic<bool> has_missed_a_line = false;
   weir::StreamBuilder builder;
   builder
       .from(kSteps,
-            [&](const Step& step) {
-              overlapped = ++running > 1 || overlapped;
-              if (step.at % 64 == 0) {
-                std::this_thread::yield();
+            [&has_missed_a_line, expected = kStart](const Step& step) mutable {
+              if (step.at != expected++) {
+                has_missed_a_line = true;
               }
-              --running;
               return step.at;
             })
       .for_each([](const Step& /*step*/) {});
   ASSERT_TRUE(run(std::move(builder).build()).ok());
-  EXPECT_FALSE(overlapped);
+  EXPECT_FALSE(has_missed_a_line);
+}
+
+// The topic of a count has no values, and JSON has no infinity.
+TEST_F(FileRunWork, CountsValuesThatCannotBeWritten) {
+  write_steps(1000, 2);
+  weir::StreamBuilder builder;
+  builder.from(kSteps, &Step::at)
+      .map_values([](const Step& step) { return Speed{step.walker, HUGE_VAL}; })
+      .group_by(&Speed::walker)
+      .count({"steps"})
+      .to_stream()
+      .to(kTotals);
+  const auto results = run(std::move(builder).build());
+  ASSERT_TRUE(results.ok()) << results.error().message();
+  const auto rows = results->read_all(kTotals);
+  ASSERT_EQ(rows.size(), 2U);
+  EXPECT_EQ(rows[1].value, 500);
+  EXPECT_EQ(rows[1].timestamp, kStart + 999);
+}
+
+TEST_F(FileRunWork, AFunctionSeesTheKeyThatItsSerdeReads) {
+  write_steps(1, 1);
+  weir::StreamBuilder builder;
+  std::int64_t seen = -1;
+  builder.from(kSteps, &Step::at)
+      .select_key([](const Step& step) { return Walker{step.walker, 100}; })
+      .repartition({.name = "walkers"})
+      .for_each([&](const Walker& walker, const Step& /*step*/) { seen = walker.unwritten; });
+  ASSERT_TRUE(run(std::move(builder).build()).ok());
+  EXPECT_EQ(seen, 0);
 }
 
 // As on a data directory, a repartition drops null keys, and what the serde does not write.
@@ -175,6 +209,9 @@ TEST(Handovers, KeepTheTopicWhereTheTaskMatters) {
   EXPECT_FALSE(hands_over([](auto& /*builder*/, const Steps& steps) {
     steps.group_by(&Step::walker).count({"steps"});
     steps.to(kSteps);
+  }));
+  EXPECT_FALSE(hands_over([](auto& /*builder*/, const Steps& steps) {
+    steps.group_by(&Step::walker).count({"steps"}).expire_after(std::chrono::hours(1));
   }));
 }
 

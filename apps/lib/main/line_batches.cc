@@ -10,7 +10,7 @@ namespace weir::main_program {
 struct LineBatches::Batch {
   static constexpr std::size_t kBytesMax = 512U << 10U;
 
-  explicit Batch(Decode function) : decode(std::move(function)) {}
+  Batch() = default;
   Batch(const Batch&) = delete;
   Batch& operator=(const Batch&) = delete;
   ~Batch() {
@@ -24,7 +24,7 @@ struct LineBatches::Batch {
     const std::size_t begin = index == 0 ? 0 : ends[index - 1];
     return {values.data() + begin, ends[index] - begin};
   }
-  void decode_all() {
+  void decode_all(const Decode& decode) {
     for (std::size_t i = 0; i < lines.size(); ++i) {
       if (lines[i].problem.ok()) {
         decode(lines[i], value(i));
@@ -32,7 +32,6 @@ struct LineBatches::Batch {
     }
   }
 
-  Decode decode;
   std::vector<InputLine> lines;
   std::string values;
   std::vector<std::size_t> ends;  // of the values
@@ -43,7 +42,7 @@ LineBatches::LineBatches(Decode decode, Take take, std::size_t concurrency)
     : decode_(std::move(decode)),
       take_(std::move(take)),
       concurrency_(concurrency),
-      open_(std::make_unique<Batch>(decode_)) {}
+      open_(std::make_unique<Batch>()) {}
 
 LineBatches::~LineBatches() = default;
 
@@ -66,8 +65,8 @@ Status LineBatches::submit() {
     oldest->task.wait();
   }
   Batch& next = *running_.emplace_back(std::move(open_));
-  next.task.run([&next] { next.decode_all(); });
-  open_ = oldest != nullptr ? std::move(oldest) : std::make_unique<Batch>(decode_);
+  next.task.run([this, &next] { next.decode_all(decode_); });
+  open_ = oldest != nullptr ? std::move(oldest) : std::make_unique<Batch>();
   return take(*open_);
 }
 
@@ -88,7 +87,7 @@ Status LineBatches::finish() {
     running_.front()->task.wait();
     WEIR_TRY(take(*running_.front()));
   }
-  open_->decode_all();
+  open_->decode_all(decode_);
   return take(*open_);
 }
 

@@ -26,13 +26,14 @@ struct InputLine {
 // Decodes batches of lines on TBB's threads while its owner reads on, and returns them in order.
 //
 // Bounds:    `concurrency` batches of 512 KiB and the open one.
-// Threading: confined to its owner, on whose thread `take` runs. Each batch has a copy of `decode`.
+// Threading: confined to its owner, on whose thread `take` runs.
 class LineBatches {
  public:
   using Decode = std::function<void(InputLine&, std::string_view value)>;
   using Take = std::function<Status(const InputLine&, std::string_view value)>;
 
-  // At most `concurrency` copies of `decode` run at once. With 0, it runs on the owner's thread.
+  // At most `concurrency` calls of `decode` run at once. With 1, it sees the lines in order, and with
+  // 0 also on the owner's thread.
   LineBatches(Decode decode, Take take, std::size_t concurrency);
   ~LineBatches();
   LineBatches(const LineBatches&) = delete;

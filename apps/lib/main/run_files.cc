@@ -5,6 +5,7 @@
 #include "apps/lib/main/transient_log.h"
 #include "apps/lib/main/unsynced_files.h"
 
+#include <weir/operators/internal/checkpoint_executor.h>
 #include <weir/operators/internal/user_topics.h>
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>
@@ -125,7 +126,7 @@ class FileJob {
   }
 
   Status process(const Topology& topology, AppOptions options, OrderedRun& results) {
-    const std::unique_ptr<Executor> executor = make_asio_executor(1);
+    const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(options);
     App app(topology, std::move(options), log_,
             {.clock = system_clock(),
              .files = unsynced_files(),

@@ -84,7 +84,7 @@ Status SortedInput::read_source(const InputSource& source) {
         !added.ok() && added.error().code() != Errc::kIo && added.error().code() != Errc::kNoSpace;
     return is_of_line ? skip(added.error(), line.line) : added;
   };
-  LineBatches batches(decoder(source.file), take, concurrency(source.file));
+  LineBatches batches(decoder(source.file), take, concurrency(source));
   const TakeValue queue = [&](const Result<std::string_view>& value, std::uint64_t line) {
     if (!value.ok()) {
       return batches.add({.line = line, .problem = value.error()}, {});
@@ -126,17 +126,17 @@ LineBatches::Decode SortedInput::decoder(const FileInput& file) const {
   };
 }
 
-std::size_t SortedInput::concurrency(const FileInput& file) const {
+// A function of the program may carry state from line to line, such as a year.
+std::size_t SortedInput::concurrency(const InputSource& source) const {
   constexpr std::size_t kBatchesMax = 8;  // more than one reader can fill
-  const internal::UserTopic& topic = topics_.inputs.at(file.topic);
-  if (file.key_of) {
-    return 1;  // the batches share it
+  const internal::UserTopic& topic = topics_.inputs.at(source.file.topic);
+  if (topic.has_own_time_function || (source.file.key_of && source.key_member.empty())) {
+    return 1;
   }
   if (!needs_probe(topic)) {
     return 0;
   }
-  const bool calls_program = topic.has_own_time_function || !is_described(topic.value_layout);
-  return calls_program ? std::min(threads_, kBatchesMax) : kBatchesMax;
+  return is_described(topic.value_layout) ? kBatchesMax : std::min(threads_, kBatchesMax);
 }
 
 Status SortedInput::skip(const Error& problem, std::uint64_t line) {

@@ -28,8 +28,8 @@ struct InputSource {
 //
 // Bounds:    those of Spool and cli::SortedRows, and an entry for each run of records on consecutive
 //            lines, up to kOriginsMax.
-// Threading: confined to its owner, which keeps the references alive. The program's own functions
-//            run on at most num.stream.threads other threads at once.
+// Threading: confined to its owner, which keeps the references alive. The program's own serdes
+//            run on at most num.stream.threads threads at once, and its other functions in turn.
 class SortedInput {
  public:
   struct Record {
@@ -87,7 +87,7 @@ class SortedInput {
   Status read_source(const InputSource& source);
   Timestamp timestamp_of(const InputLine& line) const;
   LineBatches::Decode decoder(const FileInput& file) const;
-  std::size_t concurrency(const FileInput& file) const;
+  std::size_t concurrency(const InputSource& source) const;
   Status add(const Target& target, const InputLine& line, std::string_view value);
   Status skip(const Error& problem, std::uint64_t line);
   Result<Timestamp> time_of(const Target& target, const Result<Timestamp>& time);

@@ -48,8 +48,10 @@ Status Spool::append(const RecordRef& record, Timestamp event_time) {
   }
   char* at = &tail_[std::exchange(tail_bytes_, tail_bytes_ + size)];
   std::memcpy(at, &head, sizeof(head));
-  at = std::ranges::copy(record.key.view_or_empty(), at + sizeof(head)).out;
-  std::ranges::copy(headers, std::ranges::copy(record.value.view_or_empty(), at).out);
+  at += sizeof(head);
+  for (const ByteView field : {record.key.view_or_empty(), record.value.view_or_empty(), headers}) {
+    at += field.copy(at, field.size());
+  }
   ++end_;
   return {};
 }
