@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <exception>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 namespace weir::state {
@@ -233,7 +234,11 @@ Status RocksDbStore::ingest_file(DatabaseCore& core, const std::function<bool(St
     options.write_global_seqno = false;
     // Forces a new sequence number. Otherwise RocksDB 7.8 may give the file that of older rows, if
     // the database still has the shape of leveled compaction (facebook/rocksdb#12257).
-    const rocksdb::ManagedSnapshot snapshot(&core.db());
+    // Releasing a snapshot visits every column family, so a store without rows takes none.
+    std::optional<rocksdb::ManagedSnapshot> snapshot;
+    if (const auto before = read_position(core, name_); !before.ok() || before->has_value()) {
+      snapshot.emplace(&core.db());
+    }
     built = to_status(core.db().IngestExternalFile(core.family(name_)->get(), {path}, options),
                       doing("ingest into"));
   }
