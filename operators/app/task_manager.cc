@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 namespace weir::internal {
@@ -47,32 +48,31 @@ TaskManager::TaskManager(AppCore& core, StoreRegistry& registry, TaskSampler& sa
                                                      core.options().num_stream_threads);
 }
 
-Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
+Status TaskManager::create(const TaskSpec& spec, RecordSink& sink, bool omits_values) {
   const AppOptions& options = core_.options();
-  TaskParts parts{.plan = &core_.plan(),
-                  .id = spec.id,
-                  .application_id = options.application_id,
-                  .sink = &sink,
-                  .cache_budget = &cache_budget_,
-                  .clock = &core_.environment().clock,
-                  .errors = error_policies_of(options),
-                  .stores = {},
-                  .global_stores = core_.global_stores(),
-                  .idle_advance_ms = options.idle_advance_ms,
-                  .timestamp_after_max_ms = options.timestamp_after_max_ms,
-                  .exposes_aborted_output = !is_exactly_once(options),
-                  .commit_interval_ms =
-                      std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),
-                  .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr,
-                  .serdes = &core_.serdes(),
-                  .outages = &core_.serde_outages(),
-                  .repartition_values = may_omit_values(core_, spec.id.sub_topology)
-                                            ? RepartitionValues::kOmitted
-                                            : RepartitionValues::kAsRead,
-                  .place = {.partition = spec.id.partition, .keys = &core_.key_samples()},
-                  .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
-                  .warnings = &core_.task_warnings(),
-                  .allows_pauses = core_.allows_pauses()};
+  TaskParts parts{
+      .plan = &core_.plan(),
+      .id = spec.id,
+      .application_id = options.application_id,
+      .sink = &sink,
+      .cache_budget = &cache_budget_,
+      .clock = &core_.environment().clock,
+      .errors = error_policies_of(options),
+      .stores = {},
+      .global_stores = core_.global_stores(),
+      .idle_advance_ms = options.idle_advance_ms,
+      .timestamp_after_max_ms = options.timestamp_after_max_ms,
+      .exposes_aborted_output = !is_exactly_once(options),
+      .commit_interval_ms =
+          std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),
+      .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr,
+      .serdes = &core_.serdes(),
+      .outages = &core_.serde_outages(),
+      .repartition_values = omits_values ? RepartitionValues::kOmitted : RepartitionValues::kAsRead,
+      .place = {.partition = spec.id.partition, .keys = &core_.key_samples()},
+      .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
+      .warnings = &core_.task_warnings(),
+      .allows_pauses = core_.allows_pauses()};
   Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
   for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
     WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));
@@ -92,9 +92,12 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
 }
 
 Status TaskManager::create(std::span<const TaskSpec* const> specs, RecordSink& sink) {
+  std::map<std::size_t, bool> omits_values;  // by sub-topology, since it describes the whole group
   for (const TaskSpec* spec : specs) {
     if (std::ranges::count(running_, spec, &Owned::spec) == 0) {
-      WEIR_TRY(create(*spec, sink));
+      const auto [omits, is_new] = omits_values.try_emplace(spec->id.sub_topology);
+      omits->second = is_new ? may_omit_values(core_, omits->first) : omits->second;
+      WEIR_TRY(create(*spec, sink, omits->second));
     }
   }
   std::vector<StoreLifecycle*> stores;

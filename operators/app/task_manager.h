@@ -72,7 +72,7 @@ class TaskManager {
   };
   enum class Stores { kKeep, kRollBack, kClose };
 
-  Status create(const TaskSpec& spec, RecordSink& sink);
+  Status create(const TaskSpec& spec, RecordSink& sink, bool omits_values);
   void register_metrics(Owned& owned);
   void report_progress();
   void destroy(Owned& owned, Stores stores);

@@ -40,7 +40,8 @@ struct AppOptions {
   std::string application_id;
   /// `num.stream.threads`: the number of threads that run tasks.
   std::int64_t num_stream_threads = 1;
-  /// `commit.interval.ms`: the longest time between commits while there is work.
+  /// `commit.interval.ms`: the time between commits while there is work. A backlog stretches the
+  /// default.
   std::int64_t commit_interval_ms = 100;
   /// `statestore.cache.max.bytes`: the size of the record caches of all threads together. With 0,
   /// each update is forwarded.
