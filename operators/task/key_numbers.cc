@@ -10,6 +10,19 @@ namespace {
 
 constexpr std::size_t kNumberSlotsMin = 64;
 
+// Differs for keys of the same size, if that is at most 8.
+std::uint64_t head_of(ByteView key) {
+  if (key.size() >= sizeof(std::uint32_t)) {
+    return state::internal::load32(key.data()) |
+           (state::internal::load32(key.data() + key.size() - sizeof(std::uint32_t)) << 32U);
+  }
+  std::uint64_t head = 0;
+  for (const char byte : key) {
+    head = (head << 8U) | static_cast<unsigned char>(byte);
+  }
+  return head;
+}
+
 }  // namespace
 
 KeyNumbers::KeyNumbers() : slots_(kNumberSlotsMin) {}
@@ -26,7 +39,13 @@ std::size_t KeyNumbers::find(ByteView key, std::int64_t tag) {
       slot.hash = hash;
       return keys_.size();
     }
-    if (slot.hash == hash && keys_[slot.key - 1].tag == tag && this->key(slot.key - 1) == key) {
+    if (slot.hash != hash) {
+      continue;
+    }
+    const Key& known = keys_[slot.key - 1];
+    if (known.tag == tag && known.size == key.size() &&
+        (key.size() <= sizeof(known.head) ? known.head == head_of(key)
+                                          : this->key(slot.key - 1) == key)) {
       return slot.key - 1;
     }
   }
@@ -34,7 +53,7 @@ std::size_t KeyNumbers::find(ByteView key, std::int64_t tag) {
 
 void KeyNumbers::add(ByteView key) {
   keys_.push_back({static_cast<std::uint32_t>(bytes_.size()),
-                   static_cast<std::uint32_t>(key.size()), found_tag_});
+                   static_cast<std::uint32_t>(key.size()), found_tag_, head_of(key)});
   bytes_.append(key);
   slots_[found_slot_].key = static_cast<std::uint32_t>(keys_.size());
   if (keys_.size() * 2 > slots_.size()) {

@@ -33,6 +33,7 @@ class KeyNumbers {
     std::uint32_t begin = 0;  // in bytes_
     std::uint32_t size = 0;
     std::int64_t tag = 0;
+    std::uint64_t head = 0;  // stands for a short key, whose bytes would be another cache miss
   };
   struct Slot {
     std::uint32_t hash = 0;
