@@ -1,15 +1,17 @@
 #include "apps/lib/main/line_batches.h"
 
+#include <weir/runtime/memory_budget.h>
+
+#include <oneapi/tbb/task_arena.h>
 #include <oneapi/tbb/task_group.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 namespace weir::main_program {
 
 struct LineBatches::Batch {
-  static constexpr std::size_t kBytesMax = 512U << 10U;
-
   Batch() = default;
   Batch(const Batch&) = delete;
   Batch& operator=(const Batch&) = delete;
@@ -41,7 +43,11 @@ struct LineBatches::Batch {
 LineBatches::LineBatches(Decode decode, Take take, std::size_t concurrency)
     : decode_(std::move(decode)),
       take_(std::move(take)),
-      concurrency_(concurrency),
+      concurrency_(std::min(
+          concurrency, static_cast<std::size_t>(oneapi::tbb::this_task_arena::max_concurrency()))),
+      // An idle thread of TBB spins for a while after each batch.
+      bytes_max_(std::min<std::size_t>(
+          MemoryBudget::process().share(MemoryUse::kFetch) / (concurrency_ + 2), 2U << 20U)),
       open_(std::make_unique<Batch>()) {}
 
 LineBatches::~LineBatches() = default;
@@ -51,7 +57,7 @@ Status LineBatches::add(InputLine line, std::string_view value) {
   batch.lines.push_back(std::move(line));
   batch.ends.push_back(batch.values.append(value).size());
   const std::size_t bytes = batch.values.size() + (batch.lines.size() * sizeof(InputLine));
-  return bytes < Batch::kBytesMax ? Status() : submit();
+  return bytes < bytes_max_ ? Status() : submit();
 }
 
 Status LineBatches::submit() {

@@ -25,7 +25,7 @@ struct InputLine {
 
 // Decodes batches of lines on TBB's threads while its owner reads on, and returns them in order.
 //
-// Bounds:    `concurrency` batches of 512 KiB and the open one.
+// Bounds:    `concurrency` batches of 2 MiB and the open one, within the budget's share for fetches.
 // Threading: confined to its owner, on whose thread `take` runs.
 class LineBatches {
  public:
@@ -52,6 +52,7 @@ class LineBatches {
   const Decode decode_;
   const Take take_;
   const std::size_t concurrency_;
+  const std::size_t bytes_max_;
   std::unique_ptr<Batch> open_;
   std::deque<std::unique_ptr<Batch>> running_;
   Status failure_;
