@@ -194,8 +194,11 @@ Status read_file_records(const std::string& path, const RecordType& type, const 
     file->keep_compression();
   }
   notices.set_file(file->name());
-  Status read = FileRecords(*file, type, format, notices).read(cli::content_extension(path), take);
-  // Whatever is wrong with the content is rejected input, not a wrong option or damaged data.
+  return as_rejected_input(
+      FileRecords(*file, type, format, notices).read(cli::content_extension(path), take));
+}
+
+Status as_rejected_input(const Status& read) {
   return read.ok() || read.error().code() == Errc::kIo || read.error().code() == Errc::kNoSpace
              ? read
              : Error(Errc::kInvalidRecord, read.error().message());

@@ -28,4 +28,7 @@ struct RecordType {
 Status read_file_records(const std::string& path, const RecordType& type, const FileFormat& format,
                          cli::Notices& notices, const TakeValue& take);
 
+// Whatever is wrong with the content is rejected input, not a wrong option or damaged data.
+Status as_rejected_input(const Status& read);
+
 }  // namespace weir::main_program

@@ -31,13 +31,6 @@ NullableBytes key_of(const InputLine& line) {
   return line.key ? NullableBytes(*line.key) : NullableBytes();
 }
 
-// As read_file_records() does.
-Status as_rejected_input(const Status& status) {
-  const bool is_of_content =
-      !status.ok() && status.error().code() != Errc::kIo && status.error().code() != Errc::kNoSpace;
-  return is_of_content ? Error(Errc::kInvalidRecord, status.error().message()) : status;
-}
-
 }  // namespace
 
 SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
