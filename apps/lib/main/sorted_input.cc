@@ -90,9 +90,9 @@ Status SortedInput::read_source(const InputSource& source) {
   for (const std::string& path : paths) {
     files_.push_back(path == "-" ? "stdin" : cli::escaped(path));
     previous_time_ = kNoTimestamp;
-    const Status read = read_file_records(path, type, source.file.format, notices_, queue);
+    Status read = read_file_records(path, type, source.file.format, notices_, queue);
     WEIR_TRY(as_rejected_input(batches.finish()));  // its lines precede that of the reader's error
-    WEIR_TRY(read);
+    WEIR_TRY(std::move(read));
   }
   return {};
 }

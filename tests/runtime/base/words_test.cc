@@ -12,7 +12,7 @@ namespace weir {
 namespace {
 
 TEST(WordsOf, AgreesWithAStreamOnSeededText) {
-  using namespace std::string_view_literals;
+  using std::string_view_literals::operator""sv;
   constexpr std::string_view kBytes = "ab \t\n\v\f\r\0\x08\x0e\x85\xa0"sv;
   Rng rng(55);
   for (int round = 0; round < 2000; ++round) {
