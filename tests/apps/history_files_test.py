@@ -465,7 +465,7 @@ class Endings(JobCase):
             for path in ("-", fifo):
                 program = self.start("lines", "--read", path, stdin=subprocess.PIPE, stderr=subprocess.PIPE,
                                      preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL))
-                wait_until(lambda: any(self.temporary.glob("*/log")))
+                wait_until(lambda: any(self.temporary.glob("weir-files*")))
                 program.send_signal(number)
                 self.assertEqual(program.wait(TIMEOUT), 1)
                 self.assertIn(b"interrupted", program.stderr.read())
