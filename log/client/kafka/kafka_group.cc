@@ -27,7 +27,7 @@ Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
   subscription_ = std::move(topics);
   if (member_) {
     // A broker gives a restarted static member its old assignment, whatever it subscribes to.
-    needs_new_member_ |= drops_topic && prefers_cooperative() && member_->is_cooperative() &&
+    needs_new_member_ |= drops_topic && options_.prefers_cooperative && member_->is_cooperative() &&
                          options_.instance_id.empty();
     WEIR_TRY(needs_new_member_ ? Status() : member_->subscribe(subscription_));
   } else {
