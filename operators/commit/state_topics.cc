@@ -17,8 +17,9 @@ Status grow_internal_topic(Admin& admin, const TopicDescription& topic, std::int
     return {};
   }
   Status grown = admin.grow_topic(topic.name, partitions);
-  const bool is_large_enough =
-      grown.ok() || admin.offsets({topic.name, PartitionId(partitions - 1)}).ok();
+  // Its new partitions may have no leader yet, so the refusal of the count has to suffice.
+  const bool is_large_enough = grown.ok() || grown.error().code() == Errc::kInvalidArgument ||
+                               admin.offsets({topic.name, PartitionId(partitions - 1)}).ok();
   return is_large_enough ? Status() : grown;
 }
 
