@@ -106,7 +106,8 @@ class Fleet:
         # No timeout expires unless a case shortens it.
         self.settings = {"session.timeout.ms": NEVER_MS // 3, "transaction.timeout.ms": NEVER_MS,
                          "session.rebalance.drain.max.ms": NEVER_MS, "session.workers.max": 64,
-                         "session.commit.interval.ms": 100, "session.crashes.max": 0}
+                         "session.commit.interval.ms": 100, "session.crashes.max": 0,
+                         "default.api.timeout.ms": 60_000}
         self.processes = {}
         self.sent = collections.Counter()
 

@@ -1,13 +1,15 @@
 // One instance of a session processor or of a pipeline with lanes, for session_cases.py.
 //
-//   session_program BOOTSTRAP_SERVER FOLDER NAME [SETTING=VALUE]...
+//   session_program LOG FOLDER NAME [SETTING=VALUE]...
 //
+// LOG is a list of bootstrap servers, or the absolute path of a directory.
 // A record has its session as the key and "SEQUENCE [GATE]" as the value. The handler appends
 // "EVENT NAME SESSION SEQUENCE GENERATION" to FOLDER/journal when it starts and when it ends, and in
 // between blocks while the file FOLDER/GATE exists. It fails while FOLDER/down or
 // FOLDER/down-SESSION exists. Its reply is "SEQUENCE STATE", where the state is a hash of the
 // session's history. If FOLDER/crash-NAME exists, the process is killed in its next transaction.
 #include <weir/log/kafka_backend.h>
+#include <weir/log/shared_log.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/session_settings.h>
 #include <weir/runtime/thread_annotations.h>
@@ -127,11 +129,26 @@ SessionProcessorOptions processor_options(const AppOptions& app, const SessionOp
   }
   options.transaction_timeout = std::chrono::milliseconds(app.transaction_timeout_ms);
   options.member.emplace().session_timeout = std::chrono::milliseconds(app.session_timeout_ms);
+  options.member->instance_id = app.group_instance_id;
   return options;
 }
 
-// The settings are an application's, the session.* settings, `kind` (processor, lanes or
-// served-lanes) and a processor's `assignor`.
+Result<std::unique_ptr<Backend>> open_log(const std::string& location, const std::string& timeout_ms) {
+  std::unique_ptr<Backend> log;
+  if (location.starts_with('/')) {
+    WEIR_TRY_ASSIGN(log, log::SharedLog::open(location));
+    return log;
+  }
+  log::KafkaOptions options;
+  if (!timeout_ms.empty()) {
+    options.api_timeout = std::chrono::milliseconds(std::stoll(timeout_ms));
+  }
+  WEIR_TRY_ASSIGN(log, log::KafkaBackend::open(location, options));
+  return log;
+}
+
+// The settings are an application's, the session.* settings, `default.api.timeout.ms`, `kind`
+// (processor, lanes or served-lanes) and a processor's `assignor`.
 Status run(const std::vector<std::string>& arguments) {
   Settings settings;
   Settings of_sessions;
@@ -142,12 +159,12 @@ Status run(const std::vector<std::string>& arguments) {
   }
   const std::string kind = take(settings, "kind");
   const std::string assignor = take(settings, "assignor");
+  const std::string timeout_ms = take(settings, "default.api.timeout.ms");
   WEIR_TRY_ASSIGN(const AppOptions app, AppOptions::parse(settings));
   SessionProcessorOptions options;
   WEIR_TRY_ASSIGN(options.lanes, parse_session_options(of_sessions));
   crash_file() = std::filesystem::path(arguments.at(2)) / ("crash-" + arguments.at(3));
-  WEIR_TRY_ASSIGN(const auto log, log::KafkaBackend::open(
-                                      arguments.at(1), {.api_timeout = std::chrono::seconds(60)}));
+  WEIR_TRY_ASSIGN(const auto log, open_log(arguments.at(1), timeout_ms));
   const Handler handler(arguments.at(2), arguments.at(3));
   if (kind == "processor") {
     options = processor_options(app, options.lanes);

@@ -1,0 +1,2 @@
+add_subdirectory(virtual_time)
+add_subdirectory(program)

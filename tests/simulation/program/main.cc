@@ -1,0 +1,48 @@
+// The generated pipelines of a simulated deployment, their oracle and its producers.
+//
+//   simulation_program pipeline NUMBER [OPTION]...       with the options of run_main()
+//   simulation_program describe NUMBER
+//   simulation_program judge NUMBER <RESULTS
+//   simulation_program feed LOG CLIENT [SETTING=VALUE]... <LINES
+#include "tests/event_time/model/topology.h"
+#include "tests/simulation/program/feeder.h"
+#include "tests/simulation/program/oracle.h"
+
+#include <weir/main.h>
+
+#include <iostream>
+#include <string>
+#include <vector>
+
+namespace weir::test::simulation {
+namespace {
+
+int run(int argc, char** argv) {
+  const std::vector<std::string> arguments(argv, argv + argc);
+  const std::string& command = arguments.at(1);
+  if (command == "feed") {
+    std::map<std::string, std::string> settings;
+    for (std::size_t index = 4; index < arguments.size(); ++index) {
+      const std::size_t equals = arguments[index].find('=');
+      settings[arguments[index].substr(0, equals)] = arguments[index].substr(equals + 1);
+    }
+    const Status done = feed(arguments.at(2), arguments.at(3), settings, std::cin);
+    std::cerr << (done.ok() ? "" : done.error().to_string() + "\n");
+    return done.ok() ? 0 : 1;
+  }
+  const event_time::Scenario scenario = pipeline_of(std::stoull(arguments.at(2)));
+  if (command == "pipeline") {
+    argv[2] = argv[0];
+    return run_main(argc - 2, argv + 2, build_topology(scenario),
+                    {.application_id = scenario.application_id()});
+  }
+  std::cout << (command == "describe" ? describe(scenario) : judge(scenario, std::cin));
+  return 0;
+}
+
+}  // namespace
+}  // namespace weir::test::simulation
+
+int main(int argc, char** argv) {
+  return weir::test::simulation::run(argc, argv);
+}
