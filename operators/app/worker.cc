@@ -344,7 +344,7 @@ CommitPacer::Input Worker::input_state(std::uint64_t processed_before) const {
                                                                      : CommitPacer::Input::kLive;
 }
 
-Status Worker::release_early() {
+Status Worker::publish_output_early() {
   const MonotonicTime began = core_.now();
   const ReleasePacer::Step step = release_pacer_.next(pending_output(), began);
   if (step.wait > Duration::zero()) {
@@ -376,7 +376,7 @@ Status Worker::process(Duration timeout) {
   core_.time_monitor().observe(tasks_.tasks());
   const bool commits =
       tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
-  WEIR_TRY(commits ? commit() : release_early());
+  WEIR_TRY(commits ? commit() : publish_output_early());
   // The error may recur once the records are fetched again, or a store has loaded the same key.
   if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
       !tasks_.is_warming()) {

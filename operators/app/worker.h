@@ -52,7 +52,7 @@ class Worker final : public Runner {
   bool has_uncommitted() const;
   PendingOutput pending_output() const;
   CommitPacer::Input input_state(std::uint64_t processed_before) const;
-  Status release_early();
+  Status publish_output_early();
   Status commit();
   Status commit_piece();
   Status commit_last();

@@ -49,7 +49,7 @@ class Task::Builder final : public Wiring, public TaskWiring {
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }
   StoreBounds& store_bounds() override { return task_.store_bounds_; }
-  ReleasePauses& release_pauses() override { return task_.pauses_; }
+  ReleasePauses& release_pauses() override { return task_.release_pauses_; }
   Timestamp& operator_time(std::string_view name) override { return task_.times_.declare(name); }
   void add_timer(StreamTimer& timer) override { task_.timers_.push_back(&timer); }
   Node* node(NodeId id) override {
@@ -109,10 +109,10 @@ Task::Task(TaskParts parts)
     : parts_(std::move(parts)),
       task_id_(parts_.id.to_string()),
       retry_(parts_.outages, "task " + task_id_),
-      pauses_(context_, store_bounds_, times_, *parts_.clock,
-              longest_piece(parts_.commit_interval_ms)),
+      release_pauses_(context_, store_bounds_, times_, *parts_.clock,
+                      longest_piece(parts_.commit_interval_ms)),
       idle_(parts_.idle_advance_ms) {
-  pauses_.set_allowed(parts_.allows_pauses);
+  release_pauses_.set_allowed(parts_.allows_pauses);
   context_.set_serdes(parts_.serdes);
   context_.set_repartition_values(parts_.repartition_values);
   context_.set_place(parts_.place);
@@ -158,10 +158,10 @@ void Task::make_order() {
   order_ = std::make_unique<TaskOrder>(
       fifos_, context_.late_records(),
       TaskOrder::Options{part.holds, part.releases, part.shares_time, writer});
-  pauses_.set_stamper(order_->stamper());
+  release_pauses_.set_stamper(order_->stamper());
   if (part.releases) {
-    releases_ = std::make_unique<ReleaseSchedule>(
-        *order_, context_, pauses_,
+    release_schedule_ = std::make_unique<ReleaseSchedule>(
+        *order_, context_, release_pauses_,
         [this](std::size_t step, Timestamp time) { advance(steps_[step], time); });
   }
 }
@@ -208,7 +208,7 @@ Status Task::prepare_outputs() {
   });
   are_outputs_prepared_ = prepared.ok();
   if (!prepared.ok() && is_serde_outage(prepared.error().code())) {
-    is_paused_ = true;
+    has_outage_ = true;
     retry_.failed(std::move(prepared).error().with_context("prepare an output topic"),
                   parts_.clock->monotonic());
   } else if (!prepared.ok()) {
@@ -219,11 +219,11 @@ Status Task::prepare_outputs() {
 
 Status Task::init() {
   WEIR_TRY(prepare_outputs());
-  if (Status loaded = pauses_.load(); !loaded.ok()) {
+  if (Status loaded = release_pauses_.load(); !loaded.ok()) {
     return std::move(loaded).error().with_context("task " + task_id_);
   }
   has_work_ = has_work_ || is_releasing();
-  set_closing(pauses_.activity().is_closing);
+  set_closing(release_pauses_.activity().is_closing);
   if (timer_time_ != nullptr) {
     fifos_.raise_stream_time(*timer_time_);
   }
@@ -234,8 +234,8 @@ Status Task::init() {
         has_work_ = true;
       }
     }
-    if (releases_ != nullptr && !context_.failed()) {
-      releases_->publish();
+    if (release_schedule_ != nullptr && !context_.failed()) {
+      release_schedule_->publish();
     }
   });
   if (context_.failed()) {
@@ -250,7 +250,8 @@ void Task::make_nodes() {
   const Plan& plan = *parts_.plan;
   const std::vector<NodeTiming> timings =
       plan_timing(plan, add_or_max(parts_.idle_advance_ms, parts_.commit_interval_ms));
-  const std::vector<NodeTiming> stamp_timings = releases_ == nullptr ? timings : plan_timing(plan);
+  const std::vector<NodeTiming> stamp_timings =
+      release_schedule_ == nullptr ? timings : plan_timing(plan);
   std::set<StoreCache*> emitting;
   for (const NodeId id : plan.sub_topologies[parts_.id.sub_topology].nodes) {
     const PlanNode& node = plan.nodes[id];
@@ -267,9 +268,9 @@ void Task::make_nodes() {
       continue;
     }
     steps_.push_back({id, std::move(made), {}, timings[id]});
-    if (releases_ != nullptr) {
-      releases_->add(steps_.size() - 1, *steps_.back().node, parts_.order->roles[id],
-                     stamp_timings[id].lag_ms);
+    if (release_schedule_ != nullptr) {
+      release_schedule_->add(steps_.size() - 1, *steps_.back().node, parts_.order->roles[id],
+                             stamp_timings[id].lag_ms);
     }
     // Not the order of the stores: an upstream processor may share the store of a table.
     for (const std::string& name : node.stores) {
@@ -285,7 +286,7 @@ Status Task::close() {
   run_users_code([&] {
     for (const Step& step : steps_) {
       if (step.node->is_open()) {
-        pauses_.forbid();
+        release_pauses_.forbid();
         flush_caches(true);  // a processor receives all its input before it is closed
         step.node->close();
       }
@@ -376,7 +377,7 @@ void Task::admit(std::size_t index) {
   // A task that holds its input must know how far in time it has fetched.
   const bool takes_all = !reader.timestamps.has_extractor() || holds_input();
   while (!reader.staged.empty() && (takes_all || fifos_.buffered(index) == 0) &&
-         !(is_paused_ && reader.timestamps.has_extractor())) {
+         !(has_outage_ && reader.timestamps.has_extractor())) {
     RecordContext context;
     context.topic = inputs_[index].topic;
     context.partition = inputs_[index].partition;
@@ -387,7 +388,7 @@ void Task::admit(std::size_t index) {
     enqueue(index, reader.staged.take(count));
     if (!outage.ok()) {
       if (fifos_.buffered(index) == 0) {  // otherwise the earlier records are processed first
-        pause(std::move(outage).error(), index, stopped_at);
+        begin_outage(std::move(outage).error(), index, stopped_at);
       }
       return;
     }
@@ -409,15 +410,15 @@ void Task::enqueue(std::size_t index, RecordBlock block) {
 }
 
 // The whole task waits, because no record of another input may overtake this one.
-void Task::pause(Error outage, std::size_t index, Offset offset) {
-  is_paused_ = true;
+void Task::begin_outage(Error outage, std::size_t index, Offset offset) {
+  has_outage_ = true;
   retry_.failed(std::move(outage).with_context(
                     fmt::format("{} offset {}", inputs_[index].to_string(), offset.value())),
                 parts_.clock->monotonic());
 }
 
-Status Task::resume() {
-  is_paused_ = false;
+Status Task::retry_after_outage() {
+  has_outage_ = false;
   WEIR_TRY(are_outputs_prepared_ ? Status() : prepare_outputs());
   for (std::size_t index = 0; index < readers_.size(); ++index) {
     admit(index);
@@ -481,7 +482,7 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
     if (done > 1) {
       retry_.succeeded();  // this outage is a new one
     }
-    pause(std::move(outage).error(), run.partition, run.records[--done].offset);
+    begin_outage(std::move(outage).error(), run.partition, run.records[--done].offset);
   }
   if (timer_time_ != nullptr && !flow.is_untimed) {
     for (const RecordView& record : run.records.first(done)) {
@@ -551,8 +552,8 @@ bool Task::inherit_partition_time(const PartitionGroup::Run& run) {
 Status Task::release_before(const std::optional<PartitionGroup::Run>& run) {
   run_users_code([&] {
     if (run.has_value()) {
-      releases_->advance_to(order_->places().front().stamp.time);
-    } else if (releases_->release_until(order_->settled_time())) {
+      release_schedule_->advance_to(order_->places().front().stamp.time);
+    } else if (release_schedule_->release_until(order_->settled_time())) {
       has_work_ = true;
     }
   });
@@ -585,11 +586,8 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
   WEIR_TRY_ASSIGN(const std::size_t count, process_run(run));
   processed_.add(count);
   if (punctuates && !stream_punctuations_.empty() && count != 0) {
-    if (pauses_.any()) {
-      rest_of_advance_ = [this] {
-        stream_punctuations_.punctuate(fifos_.stream_time());
-        return true;
-      };
+    if (release_pauses_.any()) {
+      rest_of_advance_ = Punctuating{};
     } else {
       WEIR_TRY(punctuate(stream_punctuations_, fifos_.stream_time()));
     }
@@ -604,11 +602,11 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
 
 Result<std::size_t> Task::process(std::size_t records_max) {
   std::size_t processed = 0;
-  WEIR_TRY(is_paused_ ? resume() : Status());
-  while (processed < records_max && !is_paused_ && !is_releasing()) {
+  WEIR_TRY(has_outage_ ? retry_after_outage() : Status());
+  while (processed < records_max && !has_outage_ && !is_releasing()) {
     WEIR_TRY_ASSIGN(const std::optional<PartitionGroup::Run> run,
                     next_run(records_max - processed));
-    if (releases_ != nullptr) {
+    if (release_schedule_ != nullptr) {
       WEIR_TRY(release_before(run));
     }
     if (!run.has_value()) {
@@ -620,11 +618,11 @@ Result<std::size_t> Task::process(std::size_t records_max) {
       break;
     }
   }
-  if (!is_paused_) {
+  if (!has_outage_) {
     retry_.succeeded();
   }
-  if (releases_ != nullptr) {
-    run_users_code([&] { releases_->publish(); });
+  if (release_schedule_ != nullptr) {
+    run_users_code([&] { release_schedule_->publish(); });
   }
   if (idle_.is_enabled() && processed != 0) {
     idle_.restart(parts_.clock->monotonic());
@@ -702,11 +700,12 @@ std::uint64_t Task::schedule(PunctuationType type, std::int64_t interval_ms,
                              std::function<void(Timestamp)> function) {
   const std::uint64_t id = next_punctuation_++;
   if (type == PunctuationType::kStreamTime) {
-    stream_punctuations_.schedule(id, start.value_or(0), interval_ms,
-                                  [this, punctuator = std::move(function)](Timestamp now) {
-                                    pauses_.finish();  // an earlier punctuator may have caused one
-                                    punctuator(now);
-                                  });
+    stream_punctuations_.schedule(
+        id, start.value_or(0), interval_ms,
+        [this, punctuator = std::move(function)](Timestamp now) {
+          release_pauses_.finish();  // an earlier punctuator may have caused one
+          punctuator(now);
+        });
     context_.interrupt();  // the run that is under way did not know of it
   } else {
     wall_clock_punctuations_.schedule(id, start.value_or(parts_.clock->now() + interval_ms),
@@ -756,12 +755,12 @@ void Task::flush_caches(bool early) {
 Status Task::flush_results() {
   run_users_code([&] {
     flush_caches(false);
-    if (releases_ != nullptr && !context_.failed()) {
-      releases_->publish();
+    if (release_schedule_ != nullptr && !context_.failed()) {
+      release_schedule_->publish();
     }
   });
   store_bounds_.restore();
-  pauses_.save();
+  release_pauses_.save();
   WEIR_TRY(status_in("results left its stores"));
   return flush_sinks();
 }

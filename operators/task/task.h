@@ -34,6 +34,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 namespace weir::internal {
@@ -219,6 +220,13 @@ class Task final : private ProcessorHost {
     NodeTiming timing;
   };
 
+  // The stream-time punctuators are due.
+  struct Punctuating {};
+  // How far advance_idle_time() has come.
+  struct Idling {
+    Timestamp time = kNoTimestamp;
+    std::size_t step = 0;
+  };
   // How far close_windows() has come.
   struct Closing {
     std::uint32_t stage = 0;
@@ -237,8 +245,8 @@ class Task final : private ProcessorHost {
   void enqueue(std::size_t index, RecordBlock block);
   // Extracts the timestamps of the next staged records, if the input's FIFO needs them.
   void admit(std::size_t index);
-  void pause(Error outage, std::size_t index, Offset offset);
-  Status resume();
+  void begin_outage(Error outage, std::size_t index, Offset offset);
+  Status retry_after_outage();
   // The only place where a user's exception arrives that no node answered for. False: one did, and
   // the task has failed.
   template <class F>
@@ -280,8 +288,10 @@ class Task final : private ProcessorHost {
   bool is_releasing() const;
   Status continue_advance(std::string_view activity);
   void set_closing(bool is_closing);
-  // Returns false if the task must commit before it is called again.
-  bool close_steps(Closing& closing);
+  // These return false if the task must commit before they are called again.
+  bool continue_with(Punctuating punctuating);
+  bool continue_with(Idling& idling);
+  bool continue_with(Closing& closing);
   Status status_in(std::string_view activity) const;
   void flush(const Step& step, bool early);
   void flush_caches(bool early);
@@ -314,8 +324,8 @@ class Task final : private ProcessorHost {
   PartitionGroup fifos_;
   CutGate gate_{fifos_};
   std::unique_ptr<TaskOrder> order_;
-  std::unique_ptr<ReleaseSchedule> releases_;  // null unless OrderPlan::Part::releases
-  std::size_t progress_ = 0;                   // the current record of a run
+  std::unique_ptr<ReleaseSchedule> release_schedule_;  // null unless OrderPlan::Part::releases
+  std::size_t progress_ = 0;                           // the current record of a run
   std::vector<TopicPartition> inputs_;
   std::deque<Reader> readers_;  // by input
   std::vector<Source> sources_;
@@ -329,10 +339,10 @@ class Task final : private ProcessorHost {
   std::uint64_t next_punctuation_ = 1;
   std::vector<std::unique_ptr<StoreCache>> caches_;  // by store
   OperatorTimes times_;
-  ReleasePauses pauses_;
-  // What follows the paused releases. It returns false if it must be called again after a commit.
+  ReleasePauses release_pauses_;
+  // What follows the paused releases.
   // It is not persisted: after a crash, idle time, finish_input() and punctuators restart.
-  std::function<bool()> rest_of_advance_;
+  std::optional<std::variant<Punctuating, Idling, Closing>> rest_of_advance_;
   // Unlike the restored stream time, it excludes records that were only queued. Null unless the
   // task has timers or idle time.
   Timestamp* timer_time_ = nullptr;
@@ -341,7 +351,7 @@ class Task final : private ProcessorHost {
   MonotonicTime upstream_quiet_at_{};
   std::vector<Step> steps_;  // parents first; go before what they use
   bool are_outputs_prepared_ = false;
-  bool is_paused_ = false;  // an outage has occurred since process() last began
+  bool has_outage_ = false;  // an outage has occurred since process() last began
   bool is_lagging_ = false;
   bool has_work_ = false;
   bool wants_commit_ = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 // The members of Task that advance time without a record, and continue that over several commits.
 
@@ -12,28 +13,28 @@ void Task::advance(const Step& step, Timestamp time) {
     Flow flow;
     flow.record.timestamp = time;
     flow.record.stream_time = fifos_.stream_time();
-    pauses_.drive(step.id, [&] { step.node->advance_time(time, flow); });
+    release_pauses_.drive(step.id, [&] { step.node->advance_time(time, flow); });
   }
   flush(step, true);
 }
 
 bool Task::is_releasing() const {
-  return pauses_.is_pending() || rest_of_advance_ != nullptr;
+  return release_pauses_.is_pending() || rest_of_advance_.has_value();
 }
 
 bool Task::continues_release() const {
-  return !pauses_.is_forbidden() &&
-         (rest_of_advance_ != nullptr || (pauses_.is_pending() && are_outputs_prepared_));
+  return !release_pauses_.is_forbidden() &&
+         (rest_of_advance_.has_value() || (release_pauses_.is_pending() && are_outputs_prepared_));
 }
 
 Status Task::continue_release() {
   has_work_ = true;
   run_users_code([&] {
-    pauses_.resume();
-    if (!pauses_.any()) {
-      const std::uint32_t entry = std::exchange(pauses_.activity().next_entry, UINT32_MAX);
-      if (releases_ != nullptr) {
-        releases_->continue_at(entry);
+    release_pauses_.resume();
+    if (!release_pauses_.any()) {
+      const std::uint32_t entry = std::exchange(release_pauses_.activity().next_entry, UINT32_MAX);
+      if (release_schedule_ != nullptr) {
+        release_schedule_->continue_at(entry);
       }
     }
   });
@@ -42,26 +43,32 @@ Status Task::continue_release() {
 
 Status Task::continue_advance(std::string_view activity) {
   run_users_code([&] {
-    if (rest_of_advance_ != nullptr && !pauses_.is_pending() && rest_of_advance_()) {
-      rest_of_advance_ = nullptr;
+    if (rest_of_advance_.has_value() && !release_pauses_.is_pending() &&
+        std::visit([this](auto& rest) { return continue_with(rest); }, *rest_of_advance_)) {
+      rest_of_advance_.reset();
     }
   });
-  if (pauses_.activity().is_closing && !is_releasing()) {
+  if (release_pauses_.activity().is_closing && !is_releasing()) {
     set_closing(false);
   }
   WEIR_TRY(status_in(activity));
   return flush_sinks();
 }
 
+bool Task::continue_with(Punctuating /*punctuating*/) {
+  stream_punctuations_.punctuate(fifos_.stream_time());
+  return true;
+}
+
 // The results of windows that have not ended are rightly in the future.
 void Task::set_closing(bool is_closing) {
-  pauses_.activity().is_closing = is_closing;
+  release_pauses_.activity().is_closing = is_closing;
   context_.future().set_limit(*parts_.clock,
                               is_closing ? INT64_MAX : parts_.ahead_max_ms.value_or(INT64_MAX));
 }
 
 bool Task::is_idle() const {
-  return !is_lagging_ && !is_paused_ && fifos_.empty() && held_records() == 0 &&
+  return !is_lagging_ && !has_outage_ && fifos_.empty() && held_records() == 0 &&
          fifos_.stream_time() >= 0;
 }
 
@@ -83,34 +90,35 @@ Status Task::advance_idle_time() {
   fifos_.raise_stream_time(time);
   has_work_ = true;
   WEIR_TRY(punctuate(stream_punctuations_, time));
-  rest_of_advance_ = [this, time, step = std::size_t{0}]() mutable {
-    if (step == 0) {
-      fire_timers(time);
-      const auto is_due = [this](const StreamTimer* timer) { return timer->due() <= *timer_time_; };
-      if (context_.awaits_commit() && std::ranges::any_of(timers_, is_due)) {
-        return false;
-      }
-    }
-    for (; step < steps_.size() && !pauses_.any(); ++step) {
-      advance(steps_[step], time - steps_[step].timing.lag_ms);
-    }
-    return step == steps_.size();
-  };
+  rest_of_advance_ = Idling{time};
   return continue_advance("advancing idle time");
+}
+
+bool Task::continue_with(Idling& idling) {
+  if (idling.step == 0) {
+    fire_timers(idling.time);
+    const auto is_due = [this](const StreamTimer* timer) { return timer->due() <= *timer_time_; };
+    if (context_.awaits_commit() && std::ranges::any_of(timers_, is_due)) {
+      return false;
+    }
+  }
+  for (; idling.step < steps_.size() && !release_pauses_.any(); ++idling.step) {
+    const Step& step = steps_[idling.step];
+    advance(step, idling.time - step.timing.lag_ms);
+  }
+  return idling.step == steps_.size();
 }
 
 Status Task::close_windows(std::uint32_t stage, Timestamp stamp_time) {
   has_work_ = true;
   set_closing(true);
-  rest_of_advance_ = [this, closing = Closing{stage, stamp_time}]() mutable {
-    return close_steps(closing);
-  };
+  rest_of_advance_ = Closing{stage, stamp_time};
   return continue_advance("closing windows at the end of the input");
 }
 
-bool Task::close_steps(Closing& closing) {
-  if (!closing.has_begun && releases_ != nullptr) {
-    releases_->advance_to(closing.stamp_time);
+bool Task::continue_with(Closing& closing) {
+  if (!closing.has_begun && release_schedule_ != nullptr) {
+    release_schedule_->advance_to(closing.stamp_time);
     if (context_.awaits_commit()) {
       return false;
     }
@@ -118,16 +126,16 @@ bool Task::close_steps(Closing& closing) {
     order_->advance_to({closing.stamp_time, 0});
   }
   closing.has_begun = true;
-  for (; closing.step < steps_.size() && !pauses_.any(); ++closing.step) {
+  for (; closing.step < steps_.size() && !release_pauses_.any(); ++closing.step) {
     const Step& step = steps_[closing.step];
     if (!closing.time.has_value()) {  // only once, because a timer that fires may set a later one
       closing.time = step.timing.stage == closing.stage ? step.node->closing_time() : kNoTimestamp;
     }
     const Timestamp time = *closing.time;
-    if (releases_ != nullptr) {
-      releases_->close(closing.step, time, closing.stamp_time);
+    if (release_schedule_ != nullptr) {
+      release_schedule_->close(closing.step, time, closing.stamp_time);
     }
-    if (pauses_.any()) {
+    if (release_pauses_.any()) {
       return false;
     }
     closing.time.reset();
