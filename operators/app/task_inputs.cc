@@ -3,11 +3,14 @@
 #include "operators/commit/guarantee.h"
 #include "operators/commit/start_offset.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
 
 #include <algorithm>
+#include <chrono>
+#include <map>
 #include <utility>
 
 namespace weir::internal {
@@ -42,11 +45,41 @@ SourceOptions input_source_options(const AppCore& core) {
   return reading;
 }
 
+InputScheduler::Options scheduler_options(AppCore& core) {
+  const AppOptions& options = core.options();
+  return {
+      .idle_max = std::chrono::milliseconds(options.max_task_idle_ms),
+      .confirms_ends = options.max_task_idle_ms >= 0 && options.repartition_order != "arrival",
+      .reads_committed = reads_committed(options),
+      .is_shared = core.backend().is_shared(),
+      // With manual stepping the clock may stand still, so the delay is one step.
+      .family_delay = options.manual_stepping ? Duration::zero() : InputScheduler::kFamilyDelay};
+}
+
+InputScheduler::Activity activity_of(const Task& task, std::size_t fifo) {
+  using enum InputScheduler::Activity;
+  const PartitionGroup& fifos = task.fifos();
+  if (task.is_ready()) {
+    return kReady;
+  }
+  if (fifos.is_stalled()) {
+    return kStalled;
+  }
+  if (!task.outage().ok()) {
+    return kInOutage;
+  }
+  const bool waits =
+      !fifos.empty() && fifos.is_waiting_for(fifo) && task.ordered_input(fifo) == nullptr;
+  return waits ? kWaitsForInput : kOther;
+}
+
 }  // namespace
 
 TaskInputs::TaskInputs(AppCore& core)
     : core_(core),
-      lookahead_(core.backend(), {.read_committed = reads_committed(core.options())}) {}
+      lookahead_(core.backend(), {.read_committed = reads_committed(core.options())}),
+      misplaced_(core),
+      scheduler_(scheduler_options(core)) {}
 
 InputProgress TaskInputs::Input::progress() const {
   InputProgress current =
@@ -57,17 +90,7 @@ InputProgress TaskInputs::Input::progress() const {
   return current;
 }
 
-bool TaskInputs::Input::has_moved() const {
-  return !gone && (position() != committed || task->times().has_changed() ||
-                   progress() != committed_progress);
-}
-
-bool TaskInputs::Input::is_full(std::size_t records_max) const {
-  return ordered() == nullptr ? task->buffered(fifo) + delayed_records > records_max
-                              : task->order()->is_full(fifo, records_max);
-}
-
-CommittedOffset TaskInputs::Input::to_commit() const {
+CommittedOffset TaskInputs::Input::to_commit(bool is_closed) const {
   const PartitionGroup& fifos = task->fifos();
   // A record that waits for the frontier or a sibling must not raise the stream time of the next run.
   const Timestamp time = task->holds_input() || has_siblings
@@ -85,7 +108,6 @@ CommittedOffset TaskInputs::Input::to_commit() const {
 
 void TaskInputs::Input::start(Offset offset, LeaderEpoch epoch, InputProgress stored) {
   task->fifos().set_position(fifo, offset, epoch);
-  known_end = earlier_end = kNoOffset;
   if (task->order() != nullptr) {
     task->order()->start(fifo, offset, epoch, stored);
   }
@@ -124,7 +146,6 @@ Status TaskInputs::add_all(std::span<const NewInput> added, TaskState state) {
                               .read_committed = reads_committed(core_.options())});
       }
       inputs_.back().gate = gate;
-      inputs_.back().is_closed = true;
       core_.time_monitor().set_input_grown();
       if (state == TaskState::kRunning) {
         warn_if_noticed_late(inputs_.back());
@@ -137,8 +158,7 @@ Status TaskInputs::add_all(std::span<const NewInput> added, TaskState state) {
 Status TaskInputs::remove(const std::set<TaskId>& tasks) {
   lookahead_.clear();
   save_fetch_offsets();
-  std::erase_if(inputs_, [&](const Input& input) { return tasks.contains(input.task->id()); });
-  return assign();
+  return assign(tasks);
 }
 
 void TaskInputs::save_fetch_offsets() {
@@ -147,14 +167,20 @@ void TaskInputs::save_fetch_offsets() {
   }
 }
 
-Status TaskInputs::assign() {
+Status TaskInputs::assign(const std::set<TaskId>& removed) {
+  for (std::size_t i = inputs_.size(); i-- > 0;) {
+    if (is_gone(i) || removed.contains(inputs_[i].task->id())) {
+      inputs_.erase(inputs_.begin() + static_cast<std::ptrdiff_t>(i));
+      scheduler_.remove(i);
+    }
+  }
+  scheduler_.check_invariants();
   if (source_ == nullptr) {
     WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> source,
                     core_.backend().make_source(input_source_options(core_)));
     const MutexLock lock(source_mutex_);
     source_ = std::move(source);
   }
-  std::erase_if(inputs_, [](const Input& input) { return input.gone; });
   std::vector<TopicPartition> partitions;
   std::ranges::transform(inputs_, std::back_inserter(partitions), &Input::partition);
   WEIR_TRY(source_->assign(std::move(partitions)));
@@ -200,7 +226,10 @@ Status TaskInputs::add(const NewInput& added, const std::optional<CommittedOffse
                      .is_repartition = core_.is_repartition(partition.topic),
                      .committed_progress = progress_of(last)});
   inputs_.back().was_gated = metadata.ok() && metadata->processors.contains(kGatedMark);
-  inputs_.back().readable_end = readable_end(inputs_.back(), log.high_watermark, log.last_stable);
+  scheduler_.add(
+      {task.id(), partition.topic, inputs_.back().is_repartition, task.loads_first(fifo)},
+      added.known_partitions > 0 ? InputScheduler::State::kClosed : InputScheduler::State::kOpen,
+      log);
   InputProgress stored = inputs_.back().committed_progress;
   stored.cursor.cut(start < last.offset ? start : log.high_watermark);
   inputs_.back().start(start, start > last.offset ? kNoLeaderEpoch : last.leader_epoch,
@@ -237,7 +266,7 @@ Result<Offset> TaskInputs::start_of(const TopicPartition& partition,
 void TaskInputs::close() {
   lookahead_.clear();
   inputs_.clear();
-  release_at_.reset();
+  scheduler_.clear();
   const MutexLock lock(source_mutex_);
   source_.reset();
 }
@@ -249,36 +278,11 @@ void TaskInputs::wake() {
   }
 }
 
-// A task with buffered records waits only for inputs that are idle within max.task.idle.ms.
 Duration TaskInputs::poll_timeout(Duration timeout) const {
-  const MonotonicTime expired =
-      core_.now() - std::chrono::milliseconds(core_.options().max_task_idle_ms);
-  const Duration fetch_wait = std::chrono::milliseconds(core_.backend().is_shared() ? 10 : 0);
-  constexpr Duration kGrowthWait = std::chrono::milliseconds(10);
-  if (release_at_.has_value()) {
-    timeout = std::min(timeout, Duration(*release_at_ - core_.now()));
-  }
-  for (const Input& input : inputs_) {
-    const PartitionGroup& fifos = input.task->fifos();
-    if (input.task->is_ready()) {
-      return Duration::zero();
-    }
-    if (input.is_expected || fifos.is_stalled() || !input.delayed.empty()) {
-      timeout = std::min(timeout, kGrowthWait);
-      continue;
-    }
-    if (!input.task->outage().ok()) {
-      timeout = std::min<Duration>(timeout, std::chrono::milliseconds(100));
-      continue;
-    }
-    if (!fifos.empty() && fifos.is_waiting_for(input.fifo) && input.ordered() == nullptr) {
-      if (input.is_end_outdated && confirm_at_ > core_.now()) {
-        timeout = std::min(timeout, Duration(confirm_at_ - core_.now()));
-        continue;
-      }
-      timeout =
-          std::min(timeout, input.idle_since ? Duration(*input.idle_since - expired) : fetch_wait);
-    }
+  const MonotonicTime now = core_.now();
+  for (std::size_t i = 0; i < inputs_.size() && timeout > Duration::zero(); ++i) {
+    timeout = std::min(timeout,
+                       scheduler_.wait_max(i, activity_of(*inputs_[i].task, inputs_[i].fifo), now));
   }
   return std::max(timeout, Duration::zero());
 }
@@ -288,6 +292,13 @@ std::size_t TaskInputs::buffered_records_max() const {
   return MemoryBudget::process().is_full(MemoryUse::kFetch)
              ? 0
              : static_cast<std::size_t>(core_.options().buffered_records_per_partition);
+}
+
+bool TaskInputs::is_full(std::size_t index, std::size_t records_max) const {
+  const Input& input = inputs_[index];
+  return input.ordered() == nullptr
+             ? input.task->buffered(input.fifo) + scheduler_.held_records(index) > records_max
+             : input.task->order()->is_full(input.fifo, records_max);
 }
 
 void TaskInputs::charge(std::span<RecordBlock> blocks) const {
@@ -310,9 +321,9 @@ void TaskInputs::charge(std::span<RecordBlock> blocks) const {
 void TaskInputs::update_pauses() {
   const std::size_t limit = buffered_records_max();
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    const bool is_full = inputs_[i].is_full(limit);
-    if (std::exchange(inputs_[i].paused, is_full) != is_full) {
-      is_full ? source_->pause(i) : source_->resume(i);
+    const bool pauses = is_full(i, limit);
+    if (std::exchange(inputs_[i].paused, pauses) != pauses) {
+      pauses ? source_->pause(i) : source_->resume(i);
     }
   }
 }
@@ -321,128 +332,110 @@ Status TaskInputs::poll(Duration timeout) {
   update_pauses();
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(poll_timeout(timeout)));
   charge(blocks);
-  std::set<const Task*> received;
-  WEIR_TRY(receive(blocks, received));
+  WEIR_TRY(receive(blocks));
   WEIR_TRY(update_gates());
-  WEIR_TRY(release_delayed(received));
-  WEIR_TRY(follow_growth());
-  WEIR_TRY(confirm_ends(received));
-  WEIR_TRY(follow_growth());
-  // Merging inputs by timestamp needs a record of each, or the certainty that there is none.
-  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    if (PartitionGroup& fifos = inputs_[i].task->fifos(); fifos.size() > 1) {
-      fifos.set_awaited(inputs_[i].fifo, is_awaited(i));
-    }
-  }
-  update_lagging();
+  const InputScheduler::Topics unchecked = scheduler_.release(core_.now());
+  WEIR_TRY(deliver());
+  WEIR_TRY(notice_growth(unchecked));
+  WEIR_TRY(confirm_ends());
+  WEIR_TRY(follow_growth());  // after all that may notice one
+  update_tasks();
   return {};
 }
 
-Status TaskInputs::receive(std::span<RecordBlock> blocks, std::set<const Task*>& received) {
-  std::set<std::string_view> timed;
+Status TaskInputs::receive(std::span<RecordBlock> blocks) {
   for (RecordBlock& block : blocks) {
-    Input& input = inputs_[block.assignment];
+    const std::uint32_t index = block.assignment;
     if (!block.status.ok()) {
-      input.released_end = Offset(INT64_MAX);
-      WEIR_TRY(input.is_closed ? Status() : deliver_delayed(input, received));
-      input.delayed.clear();  // those of a closed input are fetched again
-      input.delayed_records = 0;
-      input.released_end = input.next_released_end = kNoOffset;
+      scheduler_.fail(index);
+      WEIR_TRY(deliver());
       WEIR_TRY(handle_bad_block(block));
       continue;
     }
-    input.readable_end = readable_end(input, block.high_watermark, block.last_stable_offset);
-    if (input.is_closed && input.delayed.empty()) {
-      input.gate->ask_again();
+    if (is_closed(index) && !scheduler_.needs_cuts(index)) {  // its first block
+      inputs_[index].gate->ask_again();
     }
-    if (input.is_closed || !input.delayed.empty() || input.is_early(block)) {
-      input.delayed_records += block.records.size();
-      input.delayed.push_back(std::move(block));
-      continue;
-    }
-    if (input.uses_time && !input.is_delayed) {
-      timed.insert(input.partition.topic);
-    }
-    WEIR_TRY(deliver(input, std::move(block), received));
+    scheduler_.receive(std::move(block));
   }
-  return notice_growth(timed);
+  return deliver();
 }
 
-Status TaskInputs::deliver(Input& input, RecordBlock block, std::set<const Task*>& received) {
-  if (input.guard != nullptr) {
-    WEIR_TRY(input.guard->check(input.partition, block.records));
+Status TaskInputs::deliver() {
+  for (RecordBlock& block : scheduler_.take_deliveries()) {
+    Input& input = inputs_[block.assignment];
+    if (input.guard != nullptr) {
+      WEIR_TRY(input.guard->check(input.partition, block.records));
+    }
+    if (input.placement.has_value()) {
+      input.task->misplaced_counter().add(
+          misplaced_.count(input.partition, block.records, *input.placement));
+    }
+    if (input.is_repartition && input.ordered() == nullptr) {
+      unstamp(block, input.cursor, nullptr);
+    }
+    input.task->add(input.fifo, std::move(block));
   }
-  if (input.placement.has_value()) {
-    count_misplaced(input, block.records);
-  }
-  if (input.is_repartition && input.ordered() == nullptr) {
-    unstamp(block, input.cursor, nullptr);
-  }
-  if (input.is_merged && block.next_offset > input.earlier_end) {
-    received.insert(input.task);
-  }
-  input.task->add(input.fifo, std::move(block));
   return {};
 }
 
-// Partitions are fetched one after the other, so at_end() may be older than a record of another
-// input. Only end offsets and partition counts that are read after that record was stored tell what
-// precedes it. The frontier does the same for a task that reads an ordered topic.
-Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
-  if (core_.options().max_task_idle_ms < 0 || core_.options().repartition_order == "arrival") {
+InputScheduler::Fetched TaskInputs::fetched(std::uint32_t index) const {
+  return {source_->position(index), source_->at_end(index), inputs_[index].paused};
+}
+
+Status TaskInputs::confirm_ends() {
+  std::vector<InputScheduler::Fetched> all(inputs_.size());
+  for (std::uint32_t i = 0; i < all.size(); ++i) {
+    all[i] = fetched(i);
+  }
+  const InputScheduler::Confirmation asked = scheduler_.plan_confirmation(all, core_.now());
+  if (asked.inputs.empty()) {
     return {};
   }
-  std::set<const Task*> doubtful;
-  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    Input& input = inputs_[i];
-    input.is_end_outdated =
-        input.is_end_outdated || (!input.is_repartition && received.contains(input.task));
-    if (input.is_end_outdated && !input.gone && source_->at_end(i)) {
-      doubtful.insert(input.task);
-    }
-  }
-  std::vector<Input*> inputs;
   OrderStage stage;
-  std::set<std::string_view> topics;
-  for (Input& input : inputs_) {
-    if (doubtful.contains(input.task) && !input.is_repartition) {
-      inputs.push_back(&input);
-      topics.insert(input.partition.topic);
-      stage.partitions.push_back(input.partition);
-      stage.is_stable_only.push_back(reads_committed(core_.options()));
-    }
-  }
-  const MonotonicTime began = core_.now();
-  if (inputs.empty() || began < confirm_at_) {
-    return {};
+  for (const std::size_t index : asked.inputs) {
+    stage.partitions.push_back(inputs_[index].partition);
+    stage.is_stable_only.push_back(reads_committed(core_.options()));
   }
   const auto ranges = [&]() -> Result<std::vector<ReadRange>> {
-    WEIR_TRY(notice_growth(topics));
+    WEIR_TRY(notice_growth(asked.topics));
     return read_ranges(core_.backend().admin(), stage);
   }();
   if (!ranges.ok() && is_retriable(ranges.error().code())) {
     WEIR_WARN("tasks with several inputs wait for their end offsets; retrying error=\"{}\"",
               ranges.error().to_string());
-    confirm_at_ = core_.now() + std::max<Duration>(core_.now() - began, std::chrono::seconds(1));
+    scheduler_.postpone(asked, core_.now());
     return {};
   }
   WEIR_TRY(ranges.status());
-  if (core_.backend().is_shared()) {  // the requests get at most a fifth of the thread's time
-    constexpr Duration kPauseMax = std::chrono::milliseconds(100);  // and the credit for idle time
-    const MonotonicTime now = core_.now();
-    confirm_at_ =
-        std::min(std::max(confirm_at_, began - kPauseMax) + (5 * (now - began)), now + kPauseMax);
+  std::vector<Offset> ends(asked.inputs.size());
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    ends[i] = (*ranges)[i].end;
   }
-  for (std::size_t i = 0; i < inputs.size(); ++i) {
-    inputs[i]->earlier_end = std::exchange(inputs[i]->known_end, (*ranges)[i].end);
-    inputs[i]->is_end_outdated = false;
-  }
+  scheduler_.confirm(asked, ends, core_.now());
   return {};
+}
+
+void TaskInputs::update_tasks() {
+  for (const Input& input : inputs_) {
+    input.task->set_lagging(false);
+  }
+  const MonotonicTime now = core_.now();
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    const Input& input = inputs_[i];
+    const InputScheduler::Fetched source = fetched(i);
+    if (PartitionGroup& fifos = input.task->fifos(); fifos.size() > 1) {
+      fifos.set_awaited(input.fifo,
+                        scheduler_.update_awaited(i, source, fifos.buffered(input.fifo) != 0, now));
+    }
+    if (scheduler_.is_lagging(i, source)) {
+      input.task->set_lagging(true);
+    }
+  }
 }
 
 bool TaskInputs::is_at_end() const {
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    if (!inputs_[i].gone && !source_->at_end(i)) {
+    if (!is_gone(i) && !source_->at_end(i)) {
       return false;
     }
   }
@@ -452,73 +445,29 @@ bool TaskInputs::is_at_end() const {
 bool TaskInputs::is_exhausted() const {
   const std::size_t limit = buffered_records_max();
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    const Input& input = inputs_[i];
-    if (!input.gone && !input.is_full(limit) && (input.paused || !source_->at_end(i))) {
+    if (!is_gone(i) && !is_full(i, limit) && (inputs_[i].paused || !source_->at_end(i))) {
       return false;
     }
   }
   return true;
 }
 
-void TaskInputs::update_lagging() {
-  for (const Input& input : inputs_) {
-    input.task->set_lagging(false);
-  }
-  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    const Input& input = inputs_[i];
-    if (!input.gone &&
-        (input.paused || input.is_expected || !input.delayed.empty() || !source_->at_end(i))) {
-      input.task->set_lagging(true);
-    }
-  }
-}
-
-Offset TaskInputs::readable_end(const Input& input, Offset high_watermark,
-                                Offset last_stable) const {
-  return input.is_repartition || reads_committed(core_.options()) ? last_stable : high_watermark;
-}
-
 std::vector<TaskInputs::Progress> TaskInputs::progress() const {
   std::vector<Progress> all;
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    if (const Input& input = inputs_[i]; !input.gone) {
+    if (const Input& input = inputs_[i]; !is_gone(i)) {
       all.push_back({input.task, input.fifo, input.position(),
-                     std::max(input.readable_end, source_->position(i)), source_->at_end(i)});
+                     std::max(scheduler_.readable_end(i), source_->position(i)),
+                     source_->at_end(i)});
     }
   }
   return all;
 }
 
-bool TaskInputs::is_awaited(std::uint32_t index) {
+void TaskInputs::mark_gone(std::size_t index) {
   Input& input = inputs_[index];
-  const auto idle = std::chrono::milliseconds(
-      input.task->loads_first(input.fifo) ? 0 : core_.options().max_task_idle_ms);
-  if (idle.count() < 0 || input.gone) {
-    return false;
-  }
-  // Only event time is worth waiting for the end of a growth.
-  if (input.is_expected || (input.is_closed && !input.delayed.empty())) {
-    return input.uses_time;
-  }
-  // A paused partition may have received records since it was last polled.
-  const bool may_have_more = input.paused || !source_->at_end(index) || input.is_end_outdated ||
-                             source_->position(index) < input.known_end || !input.delayed.empty();
-  if (input.task->fifos().buffered(input.fifo) != 0) {
-    input.idle_since.reset();
-    return may_have_more || idle.count() != 0;  // applies once these are processed
-  }
-  if (may_have_more || idle.count() == 0) {
-    return may_have_more;
-  }
-  input.idle_since = input.idle_since.value_or(core_.now());
-  return core_.now() - *input.idle_since < idle;
-}
-
-void TaskInputs::mark_gone(Input& input) {
-  input.gone = true;
+  scheduler_.set_gone(index);
   input.gate.reset();
-  input.is_closed = false;
-  input.delayed.clear();
   input.task->gate().set_cuts(input.fifo, {});
   input.task->reset_input(input.fifo);
   input.task->fifos().set_awaited(input.fifo, false);
@@ -530,7 +479,7 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
   Input& input = inputs_[block.assignment];
   const Errc code = block.status.error().code();
   if (code == Errc::kUnknownTopic && !core_.is_repartition(input.partition.topic)) {
-    mark_gone(input);
+    mark_gone(block.assignment);
     return {};
   }
   if (code == Errc::kOffsetOutOfRange) {
@@ -554,30 +503,205 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
   return Error(block.status.error()).with_context("read " + input.partition.to_string());
 }
 
+bool TaskInputs::uses_time(Task& task) const {
+  return core_.options().max_task_idle_ms >= 0 &&
+         (task.order() != nullptr || !task.times().values().empty() ||
+          core_.order().plan().parts[task.id().sub_topology].uses_time);
+}
+
+void TaskInputs::list_family(Task& task, const TopicPartition& first,
+                             std::vector<NewInput>& missing) const {
+  const std::optional<InputGrowth::Topic> topic = core_.growth().find(first.topic);
+  const auto known = static_cast<std::int32_t>(
+      std::ranges::count(task.inputs(), first.topic, &TopicPartition::topic));
+  if (!topic.has_value()) {
+    if (known == 0) {
+      missing.push_back({&task, first});
+    }
+    return;
+  }
+  const std::int32_t known_partitions = known * topic->families;
+  const bool is_ancestor = known > 0 && topic->partitions % known_partitions == 0;
+  for (const PartitionId partition : topic->family(first.partition)) {
+    if (partition.value() >= known_partitions) {
+      missing.push_back({&task,
+                         {first.topic, partition},
+                         partition == first.partition ? 0
+                         : is_ancestor                ? known_partitions
+                                                      : topic->families});
+    }
+  }
+}
+
+Status TaskInputs::follow_growth() {
+  const std::uint64_t version = core_.growth().version();
+  if (version == growth_version_) {
+    return {};
+  }
+  std::vector<NewInput> missing;
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    if (const Input& input = inputs_[i];
+        !is_gone(i) && input.partition.partition == input.task->id().partition) {
+      list_family(*input.task, input.partition, missing);
+    }
+  }
+  Status followed = missing.empty() ? Status() : add_all(missing, TaskState::kRunning);
+  for (std::size_t i = 0; i < inputs_.size() && followed.ok(); ++i) {
+    followed = describe(i);
+  }
+  // A broker may not know a new partition yet, which is no reason to plan the topics again.
+  if (!followed.ok() && followed.error().code() == Errc::kUnknownTopic) {
+    return Error(Errc::kUnavailable, followed.error().message());
+  }
+  growth_version_ = followed.ok() ? version : 0;
+  return followed;
+}
+
+// Only an ordered growth lasts longer than a shared log caches the partition count.
+void TaskInputs::warn_if_noticed_late(const Input& child) const {
+  const std::optional<InputGrowth::Topic> topic = core_.growth().find(child.partition.topic);
+  if (core_.backend().is_shared() && child.end_at_start > child.fetch_offset && topic.has_value() &&
+      !topic->grows_in_order && !topic->step.has_value() && uses_time(*child.task)) {
+    WEIR_WARN(
+        "a partition that another tool added had records before it was noticed, so joins and "
+        "windows may have processed later records first; add partitions with `weir topic grow` "
+        "application={} partition={} end_offset={}",
+        core_.options().application_id, child.partition.to_string(), child.end_at_start.value());
+  }
+}
+
+Status TaskInputs::describe(std::size_t index) {
+  Input& input = inputs_[index];
+  const std::optional<InputGrowth::Topic> topic = core_.growth().find(input.partition.topic);
+  const auto is_other_input = [&](const TopicPartition& other) {
+    return other.topic != input.partition.topic && !core_.is_repartition(other.topic);
+  };
+  if (!topic.has_value() || is_gone(index)) {
+    return {};
+  }
+  Task& task = *input.task;
+  input.grows_in_order = topic->grows_in_order;
+  input.has_siblings = topic->partitions > topic->families;
+  scheduler_.describe(index, input.partition.partition, *topic,
+                      {.uses_time = uses_time(task),
+                       .holds_input = task.holds_input(),
+                       .reads_other_topics = std::ranges::any_of(task.inputs(), is_other_input)});
+  return misplaced_.update(input.partition, *topic, input.placement);
+}
+
+Status TaskInputs::update_gate(std::size_t index) {
+  Input& input = inputs_[index];
+  Task& task = *input.task;
+  const auto fifo_of = [&](PartitionId partition) {
+    const auto found = std::ranges::find_if(task.inputs(), [&](const TopicPartition& other) {
+      return other.partition == partition && other.topic == input.partition.topic;
+    });
+    return static_cast<std::size_t>(found - task.inputs().begin());
+  };
+  // The tasks are split only after they have passed all cuts.
+  const auto finished = [&](PartitionId partition) {
+    const std::size_t fifo = fifo_of(partition);
+    if (fifo == input.fifo && input.was_gated) {
+      return kNoOffset;  // the gate infers no cuts for a partition that is begun
+    }
+    return fifo < task.inputs().size() ? task.fifos().position(fifo) : kNotAwaited;
+  };
+  const Result<std::vector<GrowthCut>> pending =
+      input.gate->pending(input.partition.partition, finished, core_.now());
+  if (!pending.ok()) {
+    const Errc code = pending.error().code();
+    if (code == Errc::kUnknownTopic) {
+      mark_gone(index);
+    }
+    return is_gone(index) || is_retriable(code) ? Status() : pending.status();
+  }
+  std::vector<CutGate::Cut> cuts;
+  for (const GrowthCut& cut : *pending) {
+    if (fifo_of(cut.parent) == task.inputs().size()) {
+      continue;
+    }
+    if (cut.offset == kNoOffset) {
+      return {};
+    }
+    cuts.push_back({fifo_of(cut.parent), cut.offset});
+  }
+  if (is_closed(index)) {
+    scheduler_.open(index);
+  }
+  if (cuts.empty()) {
+    input.gate.reset();
+  }
+  task.gate().set_cuts(input.fifo, std::move(cuts));
+  return {};
+}
+
+Status TaskInputs::update_gates() {
+  std::vector<Task*> stalled;
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    const Input& input = inputs_[i];
+    WEIR_ASSERT(input.gate != nullptr || !is_closed(i));
+    if (is_closed(i) && core_.options().manual_stepping) {
+      input.gate->ask_again();  // the clock may stand still
+    }
+    const bool has_begun =
+        !is_closed(i) || scheduler_.needs_cuts(i) || input.position() < input.end_at_start;
+    WEIR_TRY(input.gate != nullptr && has_begun ? update_gate(i) : Status());
+  }
+  for (const Input& input : inputs_) {
+    if (input.task->gate().wanted().has_value() && std::ranges::count(stalled, input.task) == 0) {
+      stalled.push_back(input.task);
+    }
+  }
+  return lookahead_.step(stalled, core_.now());
+}
+
+Status TaskInputs::notice_growth(const InputScheduler::Topics& topics) {
+  for (const std::string& topic : topics) {
+    WEIR_TRY(core_.growth().refresh(topic));
+  }
+  return {};
+}
+
 // Kafka expires the offsets of topics that the group does not subscribe to, even while it runs.
 bool TaskInputs::is_renewal_due() const {
   return core_.backend().is_shared() && core_.now() >= renew_at_;
 }
 
+bool TaskInputs::has_moved(std::size_t index) const {
+  const Input& input = inputs_[index];
+  return !is_gone(index) &&
+         (input.position() != input.committed || input.task->times().has_changed() ||
+          input.progress() != input.committed_progress);
+}
+
 bool TaskInputs::has_uncommitted() const {
-  return is_renewal_due() || std::ranges::any_of(inputs_, &Input::has_moved);
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    if (has_moved(i)) {
+      return true;
+    }
+  }
+  return is_renewal_due();
 }
 
 bool TaskInputs::has_awaited_progress() const {
   const OrderPlan& plan = core_.order().plan();
-  return std::ranges::any_of(inputs_, [&](const Input& input) {
-    return input.task->order() != nullptr && plan.parts[input.task->id().sub_topology].stamps &&
-           input.has_moved();
-  });
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    const Task& task = *inputs_[i].task;
+    if (task.order() != nullptr && plan.parts[task.id().sub_topology].stamps && has_moved(i)) {
+      return true;
+    }
+  }
+  return false;
 }
 
 std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
   is_renewing_ = is_renewal_due();
   const bool needs_one = at_least_one && !has_uncommitted();
   std::vector<PartitionOffset> offsets;
-  for (Input& input : inputs_) {
-    const bool is_wanted = input.has_moved() || is_renewing_ || (needs_one && offsets.empty());
-    if (input.gone || !is_wanted) {
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    const Input& input = inputs_[i];
+    const bool is_wanted = has_moved(i) || is_renewing_ || (needs_one && offsets.empty());
+    if (is_gone(i) || !is_wanted) {
       continue;
     }
     // The offset of a deleted topic would abort the transaction, and its records cannot be reread.
@@ -586,11 +710,11 @@ std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
       const Result<TopicDescription> topic =
           core_.backend().admin().describe_topic(input.partition.topic);
       if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {
-        mark_gone(input);
+        mark_gone(i);
         continue;
       }
     }
-    offsets.emplace_back(input.partition, input.to_commit());
+    offsets.emplace_back(input.partition, input.to_commit(is_closed(i)));
   }
   return offsets;
 }
@@ -603,10 +727,11 @@ void TaskInputs::committed() {
     input.task->set_catching_up(false);
   }
   std::vector<std::pair<TopicPartition, Offset>> published;
-  for (Input& input : inputs_) {
-    if (input.gone) {
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    if (is_gone(i)) {
       continue;
     }
+    Input& input = inputs_[i];
     input.committed = input.position();
     input.committed_progress = input.progress();
     if (!input.task->times().has_paused()) {  // otherwise results of these records are missing

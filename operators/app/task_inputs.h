@@ -2,24 +2,25 @@
 
 #include "operators/app/app_core.h"
 #include "operators/app/cut_lookahead.h"
+#include "operators/app/input_scheduler.h"
+#include "operators/app/misplaced_keys.h"
 #include "operators/task/task.h"
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/internal/growth_gate.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
-#include <string_view>
 #include <vector>
 
 namespace weir::internal {
 
 // Reads the input partitions of a stream thread into the queues of its tasks and tracks their
 // offsets. A task gets the partitions that are added to its families while it runs.
+// InputScheduler decides when their records may be processed; this class does the I/O for it.
 //
 // Threading: confined to the thread, except wake().
 // Bounds:    a partition is paused above buffered.records.per.partition, or with any record while
@@ -72,22 +73,12 @@ class TaskInputs {
     std::int32_t known_partitions = 0;  // as in GrowthGateOptions; 0 for the first of a family
   };
   enum class TaskState { kStarting, kRunning };
-  // Where the log does not check it: the keys from `cut` on should follow the topic's count.
-  struct KeyCheck {
-    InputGrowth::Topic topic;
-    Offset cut;
-    // The timestamp of the first record of a child; INT64_MAX if there is none.
-    std::map<PartitionId, Timestamp> first_times = {};
-  };
   struct Input {
     Task* task = nullptr;
     std::size_t fifo = 0;
     TopicPartition partition;
     PlacementGuard* guard = nullptr;  // null: no state depends on its partitioning
     bool paused = false;
-    bool gone = false;  // its topic was deleted
-    // Since when it has had no record, here or in the log; only with max.task.idle.ms.
-    std::optional<MonotonicTime> idle_since = {};
     Offset committed = kNoOffset;
     // An earlier run may have processed the records below this offset without committing them.
     Offset end_at_start;
@@ -96,88 +87,76 @@ class TaskInputs {
     // Of a topic that was ordered in an earlier run, but is not now.
     Cursor cursor = {};
     InputProgress committed_progress = {};
-    // If `is_merged` (confirm_ends()): the end offset when it was last read, and the
-    // one before; and whether the task has since received records that may be newer.
-    Offset known_end = kNoOffset;
-    Offset earlier_end = kNoOffset;
-    bool is_end_outdated = false;
-    Offset readable_end = kNoOffset;  // as of the start or the last block
-    bool is_merged = false;           // the task's results depend on the order of its inputs
-    bool uses_time = false;           // its task does
-    bool has_siblings = false;        // its topic has grown
+    bool has_siblings = false;  // its topic has grown
     bool grows_in_order = false;
     // Of a child, until its ancestors have reached their cuts; shared with those added with it.
     std::shared_ptr<GrowthGate> gate = {};
-    bool is_closed = false;    // its blocks are delayed until all its cuts are known
-    bool was_gated = false;    // an earlier run has begun it before it had passed its cuts
-    bool is_expected = false;  // see InputGrowth::Topic::expected_from
-    std::optional<KeyCheck> placement = {};
-    // See release_delayed(). The blocks count as buffered.
-    bool is_delayed = false;
-    std::vector<RecordBlock> delayed = {};
-    std::size_t delayed_records = 0;
-    Offset released_end = kNoOffset;
-    Offset next_released_end = kNoOffset;
+    bool was_gated = false;  // an earlier run has begun it before it had passed its cuts
+    std::optional<MisplacedKeys::Check> placement = {};
 
     const OrderedInput* ordered() const { return task->ordered_input(fifo); }
     Offset position() const {
       return ordered() == nullptr ? task->fifos().position(fifo) : ordered()->position();
     }
-    bool is_early(const RecordBlock& block) const {
-      return is_delayed && block.next_offset > released_end;
-    }
     InputProgress progress() const;
-    bool has_moved() const;
-    bool is_full(std::size_t records_max) const;
-    CommittedOffset to_commit() const;
+    CommittedOffset to_commit(bool is_closed) const;
     void start(Offset offset, LeaderEpoch epoch, InputProgress stored);
   };
 
-  void save_fetch_offsets();
-  Status assign();
-  Status confirm_ends(const std::set<const Task*>& received);
-  void update_lagging();
-  Offset readable_end(const Input& input, Offset high_watermark, Offset last_stable) const;
-  bool is_renewal_due() const;
+  bool is_gone(std::size_t index) const {
+    return scheduler_.state(index) == InputScheduler::State::kGone;
+  }
+  bool is_closed(std::size_t index) const {
+    return scheduler_.state(index) == InputScheduler::State::kClosed;
+  }
+
+  // The assignment
   Status add_all(std::span<const NewInput> added, TaskState state);
   Status add(const NewInput& added, const std::optional<CommittedOffset>& committed,
              TaskState state);
-  Status receive(std::span<RecordBlock> blocks, std::set<const Task*>& received);
-  Status deliver(Input& input, RecordBlock block, std::set<const Task*>& received);
   Result<Offset> start_of(const TopicPartition& partition,
                           const std::optional<CommittedOffset>& committed,
                           const PartitionOffsets& log);
+  void save_fetch_offsets();
+  // Drops the inputs that are gone and those of `removed`, and gives the others to the source.
+  Status assign(const std::set<TaskId>& removed = {});
+
+  // A poll
   Duration poll_timeout(Duration timeout) const;
   std::size_t buffered_records_max() const;
+  bool is_full(std::size_t index, std::size_t records_max) const;
   void update_pauses();
   void charge(std::span<RecordBlock> blocks) const;
+  Status receive(std::span<RecordBlock> blocks);
+  Status deliver();
   Status handle_bad_block(const RecordBlock& block);
-  void mark_gone(Input& input);
-  bool is_awaited(std::uint32_t index);
+  void mark_gone(std::size_t index);
+  InputScheduler::Fetched fetched(std::uint32_t index) const;
+  Status confirm_ends();
+  void update_tasks();
 
+  // Growth (ADR 0046)
   bool uses_time(Task& task) const;
   // Appends the partitions of the family of `first` that the task does not read yet.
   void list_family(Task& task, const TopicPartition& first, std::vector<NewInput>& missing) const;
-  Status notice_growth(const std::set<std::string_view>& topics);
+  Status notice_growth(const InputScheduler::Topics& topics);
   Status follow_growth();
   void warn_if_noticed_late(const Input& child) const;
-  Status describe(Input& input);
+  Status describe(std::size_t index);
   Status update_gates();
-  Status update_gate(Input& input);
-  Status release_delayed(std::set<const Task*>& received);
-  void schedule_release();
-  Status deliver_delayed(Input& input, std::set<const Task*>& received);
-  Timestamp first_time(const TopicPartition& child, KeyCheck& check) const;
-  void count_misplaced(Input& input, std::span<const RecordView> records);
+  Status update_gate(std::size_t index);
+
+  // Commits
+  bool is_renewal_due() const;
+  bool has_moved(std::size_t index) const;
 
   AppCore& core_;
   Group* group_ = nullptr;
   CutLookahead lookahead_;
+  MisplacedKeys misplaced_;
+  InputScheduler scheduler_;
+  std::vector<Input> inputs_;         // by assignment index, like the scheduler's
   std::uint64_t growth_version_ = 0;  // that the inputs reflect
-  std::optional<MonotonicTime> release_at_;
-  MonotonicTime next_misplaced_warning_{};
-  std::vector<Input> inputs_;   // by assignment index
-  MonotonicTime confirm_at_{};  // confirm_ends() reads nothing before
   MonotonicTime renew_at_{};
   bool is_renewing_ = false;
   bool is_start_refused_ = false;
