@@ -43,7 +43,12 @@ void InputScheduler::describe(std::size_t index, PartitionId partition,
                                  : Timing::kPrompt;
   input.is_merged =
       !task.holds_input && ((has_siblings && task.uses_time) || task.reads_other_topics);
-  input.is_expected = task.uses_time && partition.value() >= topic.expected_from;
+  const bool is_expected = task.uses_time && partition.value() >= topic.expected_from;
+  // The last fetch may be older than the records that were expected.
+  if (std::exchange(input.is_expected, is_expected) && !is_expected && input.is_merged &&
+      options_.confirms_ends && !input.spec.is_repartition) {
+    input.is_end_outdated = true;
+  }
 }
 
 void InputScheduler::open(std::size_t index) {

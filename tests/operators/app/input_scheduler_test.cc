@@ -487,6 +487,20 @@ TEST(InputScheduler, AsksAgainASecondAfterTheLogDidNotAnswer) {
   EXPECT_THAT(plan_at(scheduler, kStart + milliseconds(1000)).inputs, ElementsAre(0, 1));
 }
 
+TEST(InputScheduler, ConfirmsTheEndOfAChildThatIsNoLongerExpected) {
+  InputScheduler scheduler({});
+  InputGrowth::Topic topic{.families = 1, .partitions = 2, .expected_from = 1};
+  scheduler.add({{}, "in"}, State::kOpen, {});
+  scheduler.add({{}, "in"}, State::kClosed, {});
+  scheduler.describe(1, PartitionId(1), topic, {.uses_time = true});
+  topic.expected_from = INT32_MAX;
+  scheduler.describe(1, PartitionId(1), topic, {.uses_time = true});
+  EXPECT_TRUE(scheduler.update_awaited(1, kAtEnd, false, kStart));
+
+  scheduler.confirm(plan_at(scheduler, kStart), std::vector{Offset(1), Offset(1)}, kStart);
+  EXPECT_FALSE(scheduler.update_awaited(1, kAtEnd, false, kStart));
+}
+
 TEST(InputScheduler, ForgetsTheBlocksOfADeletedTopic) {
   InputScheduler scheduler = join_of({}, State::kClosed);
   scheduler.receive(first_block_of(1));
