@@ -1,0 +1,138 @@
+"""A scenario as plain data: the log, what runs on it, the settings and the events. A seed generates one."""
+import dataclasses
+import json
+import random
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+Settings = dict[str, str | int]
+API_KEYS = {"Produce": 0, "Fetch": 1, "OffsetCommit": 8, "JoinGroup": 11, "SyncGroup": 14, "InitProducerId": 22,
+            "AddPartitionsToTxn": 24, "EndTxn": 26, "TxnOffsetCommit": 28}
+NODES = {"directory": 0, "server": 1, "cluster": 3}
+FAULTS = ("kill", "pause", "cut", "reset", "fill", "days")
+
+
+@dataclass(frozen=True)
+class Event:
+    """Events overlap. One is omitted if its target is not in the state for it, so any can be removed from a plan."""
+    after: float  # seconds since the previous event began
+    action: str  # a method of events.Events
+    target: str = ""  # a process such as pipeline-2 or node-1, the `client` or `server` of the trigger, or a workload
+    amount: float = 0  # the duration in seconds or days, or which of the workload's topics grows
+    trigger: str = ""  # such as "EndTxn request" or "JoinGroup response"; the event waits five seconds for it
+    other: str = ""  # the other end of the connections to cut, if not all
+
+
+@dataclass(frozen=True)
+class Plan:
+    seed: int  # of the schedule
+    log: str
+    workloads: list[str]  # pipeline, sessions, export, mirror
+    pipeline: int = 0  # the number of the generated one
+    producer: str = "weir"  # or librdkafka
+    settings: dict[str, Settings] = field(default_factory=dict)  # of the server, the producer and each workload
+    events: list[Event] = field(default_factory=list)
+
+    def has_faults(self) -> bool:
+        """Otherwise it only deploys applications, grows topics and idles. A static member must return."""
+        return any(event.action in FAULTS or event.target.startswith("node")
+                   or (event.action == "stop" and self.setting(event.target.split("-")[0], "group.instance.id"))
+                   for event in self.events)
+
+    def has(self, action: str) -> bool:
+        return any(event.action == action for event in self.events)
+
+    def setting(self, owner: str, name: str) -> str | int | None:
+        return self.settings.get(owner, {}).get(name)
+
+    def to_json(self) -> str:
+        """With each event on one line."""
+        head = {name: value for name, value in vars(self).items() if name != "events"}
+        events = (json.dumps({name: value for name, value in vars(event).items() if value or name == "after"})
+                  for event in self.events)
+        return json.dumps(head)[:-1] + ', "events": [\n  ' + ",\n  ".join(events) + "]}\n"
+
+    @staticmethod
+    def from_json(text: str) -> "Plan":
+        fields = json.loads(text)
+        return Plan(**fields | {"events": [Event(**event) for event in fields["events"]]})
+
+    def simpler(self) -> Iterator["Plan"]:
+        """Plans that lack one thing of this one."""
+        for name in self.workloads if len(self.workloads) > 1 else []:
+            yield dataclasses.replace(self, workloads=[other for other in self.workloads if other != name],
+                                      settings={owner: given for owner, given in self.settings.items() if owner != name},
+                                      events=[event for event in self.events if not event.target.startswith(name)])
+        if self.log == "cluster":
+            yield dataclasses.replace(self, log="server")
+        for index in reversed(range(len(self.events))):
+            yield dataclasses.replace(self, events=self.events[:index] + self.events[index + 1:])
+        for owner, given in self.settings.items():
+            for name in given:
+                rest = {other: value for other, value in given.items() if other != name}
+                yield dataclasses.replace(self, settings=self.settings | {owner: rest})
+
+
+# Each group of settings is chosen together.
+SERVER_CHOICES: list[Settings] = [
+    {"transactional.id.expiration.ms": 10_000, "producer.id.expiration.ms": 10_000},
+    {"log.segment.bytes": 1 << 20, "log.roll.ms": 2000, "log.cleaner.backoff.ms": 1000},
+    {"group.initial.rebalance.delay.ms": 0},
+    {"connections.max.idle.ms": 15_000},
+]
+GROUP_CHOICES: list[Settings] = [
+    {"processing.guarantee": "exactly_once_v2"}, {"session.timeout.ms": 10_000}, {"group.instance.id": "static"}]
+CHOICES: dict[str, list[Settings]] = {
+    "server": SERVER_CHOICES,
+    "producer": [{"linger.ms": 50}, {"retry.backoff.ms": 500}, {"transactional.id": "feeder"}],
+    "pipeline": [*GROUP_CHOICES, {"num.stream.threads": 2}, {"commit.interval.ms": 1000}, {"num.standby.replicas": 1},
+                 {"weir.checkpoint.interval.ms": 500}, {"weir.store.hot.max.bytes": 4096},
+                 {"buffered.records.per.partition": 3}, {"repartition.purge.interval.ms": 1000}],
+    "sessions": [*GROUP_CHOICES, {"kind": "lanes"}, {"session.commit.interval.ms": 100}],
+}
+
+
+def generate(seed: int, log: str = "") -> Plan:
+    """Even seeds keep every default. A cluster costs the most CPU time, so it is the rarest."""
+    rng = random.Random(seed)
+    drawn = rng.choices(list(NODES), (45, 45, 10))[0]
+    log = log or drawn
+    workloads = [rng.choice(["pipeline", "pipeline", "sessions"])]
+    workloads += [name for name in ("pipeline", "sessions", "export", "mirror") if name not in workloads and rng.random() < 0.15]
+    producer = "weir" if log == "directory" else rng.choice(["weir", "librdkafka", "librdkafka"])
+    owners = [*workloads, *(["server"] if NODES[log] else []), *(["producer"] if producer == "librdkafka" else [])]
+    settings = {owner: {name: value for choice in CHOICES[owner] if rng.random() < 0.4 for name, value in choice.items()}
+                for owner in owners if owner in CHOICES and seed % 2}
+    return Plan(seed, log, workloads, seed, producer, settings, generate_events(rng, log, workloads))
+
+
+def generate_events(rng: random.Random, log: str, workloads: list[str]) -> list[Event]:
+    """A third of the plans have no faults, and the others only some kinds."""
+    nodes = [f"node-{number + 1}" for number in range(NODES[log])]
+    faults = [fault for fault in (*FAULTS, "restart node") if nodes or fault in ("kill", "pause", "fill", "days")]
+    chosen = rng.sample(faults, rng.choice([0, 1, 2]))
+    events = []
+    for _ in range(rng.randint(3, 7)):
+        after, workload = round(rng.uniform(0, 3), 2), rng.choice(workloads)
+        instance = f"{workload}-{rng.randint(1, 2) if workload in ('pipeline', 'sessions') else 1}"
+        seconds = round(rng.choice([0.5, 3, 15, 15 if rng.random() < 0.7 else 60]) * rng.random(), 2)
+        match action := rng.choice(["deploy", "deploy", "restart", "grow", "grow", *chosen * 3, *["idle"] * (rng.random() < 0.3)]):
+            case "deploy":
+                events += [Event(after, "start", f"{workload}-2"), Event(round(rng.uniform(2, 6), 2), "stop", instance)][
+                    :rng.randint(1, 2)]
+            case "restart":
+                events.append(Event(after, action, instance, min(seconds, 3)))
+            case "restart node":
+                events.append(Event(after, "restart", rng.choice(nodes), seconds))
+            case "grow":
+                events.append(Event(after, action, workload, rng.choice([0, 0, 1, 2])))
+            case "idle" | "days":
+                events.append(Event(after, action, amount=25 if action == "idle" else rng.choice([2, 8, 31])))
+            case _ if nodes and action != "fill" and rng.random() < 0.5:
+                trigger = f"{rng.choice(['Produce', *API_KEYS])} {rng.choice(['request', 'response'])}"
+                events.append(Event(after, action, rng.choice(["client", "server"]), seconds, trigger))
+            case _:
+                target = rng.choice([instance, f"{workload}-1", *nodes[:2]])
+                other = rng.choice(["", *nodes]) if action in ("cut", "reset") else ""
+                events.append(Event(after, action, target, seconds, other="" if other == target else other))
+    return events

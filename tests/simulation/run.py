@@ -1,0 +1,111 @@
+"""Runs plan.json of the current folder, judges it as a user would, and writes report.json. Needs virtual time."""
+import dataclasses
+import json
+import os
+import re
+import time
+from pathlib import Path
+
+import control
+from deployment import Deployment
+from events import Events
+from plan import Plan
+from report import Fatal, Report
+from service import note
+from workloads import Workload
+
+SAMPLE_SECONDS = 10
+STALLED_SAMPLES = 4
+SEND_SECONDS_MAX = 15  # without faults
+MESSAGE = re.compile(r"^(?:DEBUG|INFO |WARN |ERROR|EVENT) (\d{4}\S+)")
+
+
+def watch_status(deployment: Deployment, workload: Workload) -> None:
+    """`weir status` must have a finding while a partition has waited for 30 seconds."""
+    samples: list[set[tuple[str, int, int]]] = []
+    while True:
+        time.sleep(SAMPLE_SECONDS)
+        with deployment.has_no_commands:
+            samples.append({(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets() if row["lag"]})
+            stalled = len(samples) >= STALLED_SAMPLES and set.intersection(*samples[-STALLED_SAMPLES:])
+            if stalled and deployment.servers.run("status").returncode == 0 and stalled & {
+                    (row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets()}:
+                deployment.fail("silent", workload.name, f"{min(stalled)} has not moved, and weir status has no finding")
+                return
+
+
+def await_clean_status(deployment: Deployment) -> None:
+    try:
+        deployment.wait_until("weir", "", lambda: deployment.servers.run("status").returncode == 0)
+    except Fatal as fatal:
+        if fatal.failure.subject != "weir":
+            raise
+        deployment.fail("finding", "weir", deployment.servers.run("status").stdout)
+
+
+def check_calm(deployment: Deployment) -> None:
+    """What holds only for a run without faults."""
+    allowed = [text for workload in deployment.workloads.values() for text in workload.may_warn]
+    for name in deployment.services:
+        path = Path(f"{name}.log")
+        lines = path.read_text(encoding="utf-8", errors="replace").splitlines() if path.exists() else []
+        warnings = (line for line in lines if re.match(r"WARN |ERROR |(weir: )?warning", line) and not any(text in line for text in allowed))
+        for line in {re.sub(r"\d+", "", line)[:200]: line for line in warnings}.values():
+            deployment.fail("warning", name, line)
+    for workload in deployment.workloads.values():
+        if (longest := max(workload.feeder.waits(), default=0)) > SEND_SECONDS_MAX:
+            deployment.fail("slow", workload.feeder.name, f"a record waited {longest} s for its acknowledgment")
+
+
+def run(deployment: Deployment) -> None:
+    deployment.start()
+    workloads = deployment.workloads.values()
+    for workload in workloads:
+        if workload.group:
+            deployment.in_background(lambda workload=workload: watch_status(deployment, workload))
+    Events(deployment).run()
+    deployment.sleep(2)
+    note("the input ends")
+    deployment.pause_traffic()
+    for workload in workloads:
+        workload.feed(1)
+    deployment.pause_traffic()
+    deployment.await_progress()
+    await_clean_status(deployment)
+    note("everything stops")
+    deployment.has_no_commands.acquire()
+    for instance in (instance for workload in workloads for instance in workload.instances if instance.process):
+        deployment.stop(instance)
+    for workload in workloads:
+        workload.check_input()
+        may_repeat = deployment.plan.has_faults() and not workload.is_exactly_once()
+        deployment.failures += [failure for failure in workload.judge() if failure.kind != "repeat" or not may_repeat]
+    if not deployment.plan.has_faults():
+        check_calm(deployment)
+
+
+def merged_log() -> str:
+    """A line without a time stays behind the one before it."""
+    entries = []
+    for path in sorted(Path().glob("*.log")):
+        stamp = ""
+        for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
+            stamp = match[1] if (match := MESSAGE.match(line)) else stamp
+            entries.append((stamp, f"{path.stem:16} {line}\n"))
+    return "".join(line for _, line in sorted(entries, key=lambda entry: entry[0]))
+
+
+def main() -> None:
+    report, began = Report(), time.monotonic()
+    try:
+        run(Deployment(Plan.from_json(Path("plan.json").read_text(encoding="utf-8")), report.failures))
+    except Fatal as fatal:
+        report.failures.append(fatal.failure)
+    trace, report.switches = control.trace()
+    report.trace, report.seconds, report.log = f"{trace:016x}", time.monotonic() - began, merged_log()
+    Path("report.json").write_text(json.dumps(dataclasses.asdict(report)), encoding="utf-8")
+    os._exit(0)  # the supervisor ends the other processes
+
+
+if __name__ == "__main__":
+    main()

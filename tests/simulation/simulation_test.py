@@ -1,0 +1,118 @@
+"""Seeds and reduced scenarios of whole deployments, and the simulator's own parts."""
+import dataclasses
+import os
+import random
+import subprocess
+import sys
+import unittest
+from collections.abc import Iterable, Iterator
+from unittest import mock
+
+import simulate
+from histories import differences
+from known_faults import KNOWN
+from plan import Event, Plan, generate
+from report import Failure, Report
+from simulate import BIN, HERE, UNSUPPORTED, Outcome, simulate_all
+
+FULL = os.environ.get("WEIR_TEST_FULL") == "1"
+SEED = int(os.environ.get("WEIR_TEST_SEED") or (random.randrange(10**6) if FULL else 1))
+JOBS = len(os.sched_getaffinity(0)) if FULL else 1
+
+
+def in_virtual_time(source: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([BIN / "virtual_time", "1", sys.executable, "-B", "-c", source], cwd=HERE, capture_output=True,
+                          text=True, check=False)
+
+
+def setUpModule() -> None:
+    if (done := in_virtual_time("")).returncode == UNSUPPORTED:
+        print(f"SKIPPED: {done.stderr}")
+        raise unittest.SkipTest(done.stderr)
+
+
+def schedules(path: str, count: int) -> Iterator[Plan]:
+    plan = Plan.from_json((HERE / path).read_text(encoding="utf-8"))
+    return (dataclasses.replace(plan, seed=plan.seed + step) for step in range(count))
+
+
+class Case(unittest.TestCase):
+    def assert_pass(self, plans: Iterable[Plan], allows_known: bool = True) -> None:
+        for outcome in simulate_all(plans, JOBS):
+            with self.subTest(seed=outcome.plan.seed):
+                if outcome.unknown() if allows_known else outcome.report.failures:
+                    self.fail(f"{outcome.line()}\n{outcome.details()}{outcome.plan.to_json()}{outcome.report.log[-4000:]}")
+
+
+class Seeds(Case):
+    def test_generated_deployments(self) -> None:
+        self.assert_pass(map(generate, range(SEED, SEED + (1000 if FULL else 10))))
+
+    def test_three_nodes_with_kills_repeat_their_trace(self) -> None:
+        plans = (plan for seed in range(SEED, SEED + 1000) if (plan := generate(seed, "cluster")).has("kill"))
+        for plan, _ in zip(plans, range(20 if FULL else 1), strict=False):
+            first, second = (outcome.report for outcome in simulate_all([plan, plan], JOBS))
+            with self.subTest(seed=plan.seed):
+                self.assertGreater(first.switches, 10_000)
+                self.assertEqual((first.trace, first.switches), (second.trace, second.switches))
+
+
+class KnownFaults(Case):
+    def test_each_still_occurs(self) -> None:
+        """A schedule holds only for one build, so several are tried."""
+        for name in (fault.__name__ for fault in KNOWN):
+            with self.subTest(name):
+                outcomes = map(simulate.simulate, schedules(f"known/{name}.json", 30))
+                self.assertTrue(any(name in outcome.known() for outcome in outcomes),
+                                "if it is fixed, remove it from known_faults.py and move its plan to scenarios/")
+
+
+class Scenarios(Case):
+    def test_fixed_faults_stay_fixed(self) -> None:
+        for path in sorted(HERE.glob("scenarios/*.json")):
+            with self.subTest(path.stem):
+                self.assert_pass(schedules(f"scenarios/{path.name}", 20 if FULL else 1), allows_known=False)
+
+
+class Tools(unittest.TestCase):
+    def test_a_year_passes_at_once(self) -> None:
+        done = in_virtual_time("import time; time.sleep(366 * 86400); print(time.strftime('%F', time.gmtime()))")
+        self.assertEqual(done.stdout, "2024-11-16\n", done.stderr)
+
+    def test_a_deadlock_ends_the_run(self) -> None:
+        done = in_virtual_time("import threading; threading.Event().wait()")
+        self.assertEqual((done.returncode, done.stderr), (99, "virtual time: every thread waits without a deadline\n"))
+
+    def test_a_cut_delays_and_a_reset_drops(self) -> None:
+        done = in_virtual_time("""
+import control, os, socket, time
+listener = socket.create_server(("127.0.0.1", 80))
+client = socket.create_connection(("127.0.0.1", 80))
+server, began = listener.accept()[0], time.monotonic()
+control.cut(os.getpid(), 0, 30)
+client.sendall(b"one")
+print(server.recv(9), round(time.monotonic() - began))
+client.sendall(b"two")
+control.reset(os.getpid(), 0)
+server.recv(9)
+""")
+        self.assertEqual(done.stdout, "b'one' 30\n")
+        self.assertIn("ConnectionResetError", done.stderr)
+
+    def test_each_kind_of_difference_is_named(self) -> None:
+        for found, kinds in (("abc", []), ("abbc", ["repeat"]), ("acb", ["order"]), ("ab", ["wrong"]), ("abcd", ["wrong"])):
+            with self.subTest(found):
+                self.assertEqual([one.kind for one in differences("s", {"k": list("abc")}, {"k": list(found)})], kinds)
+
+    def test_a_failure_is_reduced_to_what_causes_it(self) -> None:
+        def fails_with_a_kill_and_a_growth(plan: Plan) -> Outcome:
+            fails = plan.has("kill") and plan.has("grow") and plan.setting("pipeline", "b")
+            return Outcome(plan, Report([Failure("wrong", "pipeline", "")] if fails else []))
+
+        kill, grow = Event(1, "kill", "pipeline-1"), Event(2, "grow", "pipeline")
+        plan = Plan(1, "cluster", ["pipeline", "mirror"], settings={"pipeline": {"a": 1, "b": 2}},
+                    events=[Event(0, "pause", "node-1"), kill, Event(0, "stop", "mirror-1"), grow, Event(0, "idle")])
+        with mock.patch("simulate.simulate", fails_with_a_kill_and_a_growth):
+            reduced = simulate.reduce(fails_with_a_kill_and_a_growth(plan)).plan
+        self.assertEqual(Plan.from_json(reduced.to_json()),
+                         Plan(1, "server", ["pipeline"], settings={"pipeline": {"b": 2}}, events=[kill, grow]))

@@ -1,0 +1,224 @@
+"""What runs on the log. Each workload has its own input, its instances and an oracle for its results."""
+import json
+import random
+import subprocess
+import time
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Any
+
+from feeder import PROGRAM, Feeder
+from histories import differences, histories
+from plan import Plan, Settings
+from report import Failure, Fatal
+from servers import BIN, Servers
+from service import Service
+from session_fleet import Event, expected_replies, violations
+
+
+class Workload:
+    """By default, the input numbers the records of each key."""
+
+    name = ""
+    group = ""  # the consumer group, if it has one
+    instance_count = 1
+    input_form = "string"
+    reads_committed = False
+    may_warn: tuple[str, ...] = ()  # texts of warnings that its program or its input calls for
+
+    def __init__(self, plan: Plan, servers: Servers) -> None:
+        self.plan, self.servers = plan, servers
+        self.rng = random.Random(f"{plan.seed} {self.name}")
+        self.settings = plan.settings.get(self.name, {})
+        self.inputs = {f"{self.name}.in": 4}  # with their partition counts
+        self.outputs: dict[str, int] = {}
+        self.instances = [self.instance(f"{self.name}-{number + 1}") for number in range(self.instance_count)]
+
+    def instance(self, name: str) -> Service:
+        settings = {"state.dir": name, **self.settings} | (
+            {"group.instance.id": name} if "group.instance.id" in self.settings else {})
+        return Service(name, lambda incarnation: self.command(incarnation, settings), Path(name))
+
+    def start(self) -> None:
+        for topic, partitions in (self.inputs | self.outputs).items():
+            self.servers.weir("topic", "create", topic, "--partitions", partitions, "--config", "retention.ms=-1")
+        self.instances[0].start()
+        time.sleep(0.3)  # in a directory, the producer must not be the holder, because it is never killed
+        settings = dict(self.plan.settings.get("producer", {}))
+        if self.plan.has_faults():  # the producer does not repeat a transaction
+            settings.pop("transactional.id", None)
+        self.feeder = Feeder(self.name, self.servers, self.plan.producer, settings)
+
+    def feed(self, share: float) -> None:
+        """`share` of the planned time has passed."""
+        (topic,) = self.inputs
+        keys = self.rng.sample([f"k{number}" for number in range(24)], self.rng.randint(1, 6))
+        now = int(time.time() * 1000)
+        if self.feeder.is_transactional and self.reads_committed and self.rng.random() < 0.5:
+            self.feeder.send([(topic, key, -1, now) for key in keys], aborts=True)
+        self.feeder.send([(topic, key, len(self.feeder.sent[topic][key]), now) for key in keys])
+
+    def growable_topics(self) -> list[str]:
+        return [*self.inputs, *self.outputs]
+
+    def is_exactly_once(self) -> bool:
+        return self.settings.get("processing.guarantee") == "exactly_once_v2"
+
+    def offsets(self) -> list[dict[str, Any]]:
+        return self.servers.rows("group", "describe", self.group)
+
+    def is_done(self) -> bool:
+        """Whether all input is processed and committed."""
+        rows = self.offsets()
+        sent = sum(len(values) for keys in self.feeder.sent.values() for values in keys.values())
+        committed = sum(row["currentOffset"] or 0 for row in rows if row["topic"] in self.inputs)
+        return committed >= sent and not any(row["lag"] for row in rows)
+
+    def check_input(self) -> None:
+        """Every record is stored once, in the order of its key."""
+        for topic in self.inputs:
+            stored = self.servers.read(topic, self.input_form)
+            for failure in differences(self.feeder.name, self.feeder.sent[topic], histories(stored)):
+                raise Fatal("stored", failure.subject, failure.text)
+
+    def on_crash(self, instance: Service) -> None:
+        """It may lose its partitions without knowing it."""
+
+    def command(self, incarnation: str, settings: Settings) -> list[object]:
+        raise NotImplementedError
+
+    def judge(self) -> Iterator[Failure]:
+        """Called once all instances have stopped."""
+        raise NotImplementedError
+
+
+class Pipeline(Workload):
+    """A topology of tests/event_time/model, which also has the oracle."""
+
+    name = "pipeline"
+    instance_count = 2
+    input_form = "long"
+
+    def __init__(self, plan: Plan, servers: Servers) -> None:
+        super().__init__(plan, servers)
+        self.model = json.loads(self.ask("describe"))
+        self.group = self.model["application_id"]
+        self.inputs, self.outputs = self.model["topics"], {self.model["results"]: 1}
+        self.fed = 0
+        self.may_warn = ("lanes update their state in order of arrival", "takes each update of a table as a new event",
+                         "a join finds no row", *(() if self.model["times_rise"] else ("late",)))
+
+    def ask(self, question: str, stdin: str = "") -> str:
+        return subprocess.run([PROGRAM, question, str(self.plan.pipeline)], input=stdin, text=True, capture_output=True,
+                              check=True).stdout
+
+    def command(self, incarnation: str, settings: Settings) -> list[object]:
+        settings = settings | ({} if self.model["has_cache"] else {"statestore.cache.max.bytes": 0})
+        return [PROGRAM, "pipeline", self.plan.pipeline, *self.servers.options,
+                *(word for name, value in settings.items() for word in ("--config", f"{name}={value}"))]
+
+    def feed(self, share: float) -> None:
+        """One by one, because the results are promised for the order of storage across all partitions."""
+        end = round(min(share, 1) * len(self.model["inputs"]))
+        for record in self.model["inputs"][self.fed:end]:
+            self.feeder.send([record], self.input_form)
+        self.fed = end
+
+    def growable_topics(self) -> list[str]:
+        """The oracle does not know in which order grown partitions give equal timestamps."""
+        return super().growable_topics() if self.model["times_rise"] else list(self.outputs)
+
+    def judge(self) -> Iterator[Failure]:
+        for _ in range(30):  # a static member stays in the group until its session expires
+            if "memberId" not in self.servers.weir("-o", "json", "group", "describe", self.group, "--members"):
+                break
+            time.sleep(10)
+        finishing = self.instances[0]
+        finishing.command = lambda name, command=finishing.command: [*command(name), "--finish"]
+        finishing.start()
+        if code := finishing.end(0):
+            raise Fatal("exit", finishing.name, f"--finish exited with {code}: {finishing.last_words()}")
+        rows = self.servers.read(self.model["results"], "long")
+        if verdict := self.ask("judge", "".join(f"{row['timestamp']} {row['key']} {row['value']}\n" for row in rows)):
+            kind, text = verdict.split(": ", 1)
+            yield Failure(kind, self.name, f"{text}{self.model['text']}")
+
+
+class Sessions(Workload):
+    """tests/apps/session_program, whose replies hash each session's history."""
+
+    name = "sessions"
+    group = "sessions-lanes"
+    instance_count = 2
+
+    def __init__(self, plan: Plan, servers: Servers) -> None:
+        super().__init__(plan, servers)
+        self.outputs = {"sessions.out": 1}
+        self.journal = Path("journal")
+        self.journal.touch()
+
+    def command(self, incarnation: str, settings: Settings) -> list[object]:
+        settings = {"kind": "processor", "application.id": self.name, **settings}
+        return [BIN / "session_program", self.servers.location, ".", incarnation,
+                *(f"{name}={value}" for name, value in settings.items())]
+
+    def on_crash(self, instance: Service) -> None:
+        with self.journal.open("a", encoding="utf-8") as journal:
+            journal.write(f"crash {instance.incarnation} - 0 0\n")
+
+    def judge(self) -> Iterator[Failure]:
+        lines = map(str.split, self.journal.read_text(encoding="utf-8").splitlines())
+        if found := violations([Event(*line[:3], int(line[3]), int(line[4])) for line in lines]):
+            yield Failure("order", self.name, found[0])
+        expected = {key: [f"{sequence} {state}" for sequence, state in expected_replies(len(values))]
+                    for key, values in self.feeder.sent["sessions.in"].items()}
+        yield from differences(self.name, expected, histories(self.servers.read("sessions.out")))
+
+
+class Copy(Workload):
+    """A command that copies its input exactly once."""
+
+    reads_committed = True
+
+    def copied(self) -> Iterable[dict[str, Any]]:
+        raise NotImplementedError
+
+    def is_exactly_once(self) -> bool:
+        return True
+
+    def is_done(self) -> bool:
+        copied = histories(self.copied())
+        return all(len(copied[key]) >= len(values) for key, values in self.feeder.sent[f"{self.name}.in"].items())
+
+    def judge(self) -> Iterator[Failure]:
+        return differences(self.name, self.feeder.sent[f"{self.name}.in"], histories(self.copied()))
+
+
+class Export(Copy):
+    name = "export"
+
+    def command(self, incarnation: str, settings: Settings) -> list[object]:
+        return [BIN / "weir", *self.servers.options, "export", "export.in", "--follow", "--to-dir", "export-1",
+                "--commit-interval", "2s"]
+
+    def copied(self) -> Iterable[dict[str, Any]]:
+        files = sorted(Path("export-1").glob("dt=*/*.jsonl"), key=lambda path: path.name)
+        return (json.loads(line) for path in files for line in path.read_text(encoding="utf-8").splitlines())
+
+
+class Mirror(Copy):
+    """Its target is a directory, with another partition count."""
+
+    name = "mirror"
+
+    def command(self, incarnation: str, settings: Settings) -> list[object]:
+        return [BIN / "weir", *self.servers.options, "mirror", "mirror.in", "--follow", "--to-data", "mirror-1",
+                "--partitions", 3]
+
+    def copied(self) -> Iterable[dict[str, Any]]:
+        done = subprocess.run([BIN / "weir", "--data", "mirror-1", "-o", "json", "consume", "mirror.in",
+                               "--isolation-level", "read_committed"], capture_output=True, text=True, check=False)
+        return map(json.loads, done.stdout.splitlines())
+
+
+WORKLOADS = {kind.name: kind for kind in (Pipeline, Sessions, Export, Mirror)}
