@@ -74,6 +74,11 @@ bool is_rejected_login(Code code, std::string_view reason) {
          !mentions("Timed out") && !mentions("Disconnected");
 }
 
+bool is_closed_connection(std::string_view reason) {
+  return reason.find("Disconnected") != std::string_view::npos &&
+         reason.find("in state UP") != std::string_view::npos;
+}
+
 // librdkafka blames a handshake that timed out on the broker's version.
 std::string without_version_guess(std::string reason) {
   if (const std::size_t at = reason.find("ApiVersionRequest failed: Local: Timed out");
@@ -302,11 +307,7 @@ Client::~Client() {
 
 void Client::on_error(Code code, const char* reason) {
   if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {
-    // There is no cause when a broker only closed an idle connection.
-    if (const ConnectionFailure failure = recent_failure();
-        !failure.cause.empty() && !failure.is_login) {
-      context_->warn_of_outage(failure.cause);
-    }
+    all_down_at_ = system_clock().monotonic();
   } else if (errc_of(code) == Errc::kUnknownTopic ||
              code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED) {
     topic_alert_ = true;
@@ -317,6 +318,13 @@ void Client::on_error(Code code, const char* reason) {
     // librdkafka repeats an unchanged failure every 30 seconds.
     failure_ = {without_version_guess(config().redact(reason)), is_login,
                 Deadline(std::chrono::seconds(35))};
+  }
+  // A healthy broker closes connections too: idle ones, and producers' in a growth. It is an outage
+  // only if the next connection fails.
+  if (const ConnectionFailure failure = recent_failure();
+      all_down_at_.load() >= context_->last_response() && !failure.cause.empty() &&
+      !failure.is_login && !is_closed_connection(failure.cause)) {
+    context_->warn_of_outage(failure.cause);
   }
 }
 

@@ -129,6 +129,7 @@ class Client {
   std::function<void(const rd_kafka_message_t&)> on_delivery_;
   rd_kafka_t* handle_ = nullptr;
   std::atomic<bool> topic_alert_{false};
+  std::atomic<MonotonicTime> all_down_at_{MonotonicTime::min()};
   Mutex mutex_;
   ConnectionFailure failure_ WEIR_GUARDED_BY(mutex_);
   std::optional<int> lookup_socket_ WEIR_GUARDED_BY(mutex_);  // always an open descriptor
