@@ -302,7 +302,8 @@ Result<std::unique_ptr<DrainWatch>> App::finish_input() {
         view.ok() && view->is_stable && !view->is_local()) {
       return Error(Errc::kUnsupported,
                    fmt::format("application {} can close its windows only if one instance runs all "
-                               "tasks; stop the other instances",
+                               "tasks; stop the other instances, and if they have a "
+                               "group.instance.id or were killed, wait for session.timeout.ms",
                                id));
     }
     return {};
