@@ -2,6 +2,7 @@
 
 #include "log/coordinator/group/group_shard.h"
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <string>
@@ -11,7 +12,7 @@ namespace weir::log {
 // The groups that are open in the process that holds a directory. Their members send no heartbeats:
 // they stay alive as long as they poll within max.poll.interval.ms.
 //
-// Threading: confined to the queue of the shards.
+// Threading: confined to the queue of the shards, except set_successor().
 class InProcessMembers final : public LocalMembers {
  public:
   using Id = std::uint64_t;
@@ -25,10 +26,13 @@ class InProcessMembers final : public LocalMembers {
   void note_poll(Id id);
   // Forgets the groups that were closed before `time`.
   void forget_closed(Timestamp time);
+  // Requires: no group has been loaded.
+  void set_successor() { is_successor_ = true; }
 
   void keep_alive(GroupManager& groups, GroupTime now, GroupEffects& out) override;
   void on_change(const std::string& group) override;
   std::optional<Timestamp> closed_at(const std::string& group) const override;
+  bool is_successor() const override { return is_successor_; }
 
  private:
   struct Member {
@@ -44,6 +48,7 @@ class InProcessMembers final : public LocalMembers {
   std::map<Id, Member> members_;
   std::map<std::string, Timestamp> closed_at_;
   Id last_id_ = 0;
+  std::atomic<bool> is_successor_ = false;
 };
 
 }  // namespace weir::log

@@ -8,6 +8,7 @@ namespace weir::log {
 class EmbeddedAdmin : public Admin {
  public:
   explicit EmbeddedAdmin(LogDirectory& directory) : directory_(directory) {}
+  LogDirectory& directory() { return directory_; }
 
   Result<TopicDescription> create_topic(const TopicSpec& spec) override;
   Result<std::vector<TopicDescription>> list_topics() override;

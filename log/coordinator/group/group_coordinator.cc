@@ -1,5 +1,7 @@
 #include "log/coordinator/group/group_coordinator.h"
 
+#include "log/coordinator/group/group_shard_options.h"
+
 #include "log/coordinator/group/consumer_protocol.h"
 
 #include <algorithm>
@@ -245,7 +247,13 @@ void GroupCoordinator::load(const std::string& group_id, const GroupValue& value
     member.assignment = from.assignment;
     if (group.find(member.id) == nullptr) {
       ClassicMember& added = group.add(std::move(member));
-      arm_session(group, added, added.session_timeout_ms, now);
+      // No connection can tell that such a member has ended, and one that lives reconnects at once.
+      constexpr std::int32_t kReattachMs = 3000;
+      const bool was_attached = added.client_host == kAttachedHost && !added.instance_id;
+      arm_session(group, added,
+                  was_attached ? std::min(kReattachMs, added.session_timeout_ms)
+                               : added.session_timeout_ms,
+                  now);
     }
   }
   if (value.leader && group.find(*value.leader) != nullptr) {

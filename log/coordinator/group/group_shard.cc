@@ -65,12 +65,14 @@ void GroupShard::on_loaded() {
   }
 }
 
-// They ended with the process that held the directory before. A static member may come back.
+// They ended with the process that held the directory before. A static member may come back, and so
+// may an attached one after a takeover: it still handles its partitions.
 void GroupShard::remove_former_locals(const std::string& group, const GroupValue& value) {
   std::vector<LeavingMember> gone;
   for (const GroupMemberValue& member : value.members) {
-    if ((member.client_host == kInProcessHost || member.client_host == kAttachedHost) &&
-        !member.instance_id) {
+    const bool has_ended = member.client_host == kInProcessHost ||
+                           (member.client_host == kAttachedHost && !locals_->is_successor());
+    if (has_ended && !member.instance_id) {
       gone.push_back({member.member_id, std::nullopt});
     }
   }

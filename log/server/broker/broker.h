@@ -66,6 +66,8 @@ class BrokerConnection {
   virtual void submit(protocol::RequestFrame request, Done done) = 0;
   // The client is gone. Submitted writes still take effect; waiting fetches are cancelled.
   virtual void close() = 0;
+  // The server stops, but the client may live: close() leaves its members in their groups.
+  virtual void keep_members() = 0;
 };
 
 // Serves Kafka requests from a data directory, alone or as a node of a cluster. It knows no sockets and no authentication.

@@ -208,6 +208,9 @@ void Connection::arm_timer() {
 
 // `is_running_` stays set, so nothing is posted afterwards.
 void Connection::finish(Pool pool) {
+  if (keeps_members_) {
+    session_->members.clear();
+  }
   if (!session_->members.empty() && pool != Pool::kCoordination) {
     resume(Pool::kCoordination);
     return;

@@ -3,6 +3,7 @@
 #include "log/server/broker/router.h"
 #include "log/server/broker/scheduler.h"
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <list>
@@ -29,6 +30,7 @@ class Connection final : public BrokerConnection, public std::enable_shared_from
 
   void submit(protocol::RequestFrame request, Done done) override;
   void close() override;
+  void keep_members() override { keeps_members_ = true; }
 
  private:
   struct Pending {
@@ -67,6 +69,8 @@ class Connection final : public BrokerConnection, public std::enable_shared_from
   bool is_woken_ WEIR_GUARDED_BY(mutex_) = false;
   bool is_closed_ WEIR_GUARDED_BY(mutex_) = false;
   bool has_failed_ WEIR_GUARDED_BY(mutex_) = false;
+
+  std::atomic<bool> keeps_members_ = false;
 
   // Only drain() uses these.
   std::list<Done> unanswered_;  // of the requests that have started

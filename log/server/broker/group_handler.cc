@@ -213,6 +213,10 @@ void GroupHandler::heartbeat(const protocol::HeartbeatRequest& request, Call& ca
   }
   const GroupIdentity who{request.group_id, request.generation_id, request.member_id,
                           request.group_instance_id};
+  // After a takeover, a member continues on a new connection without joining.
+  if (call.session.client.is_attached && !who.instance_id) {
+    call.session.members.emplace(who.group, who.member_id);
+  }
   const auto respond = [&members = call.session.members, who](ErrorCode code) {
     if (!who.instance_id && code == code_of(GroupError::kUnknownMemberId)) {
       members.erase({who.group, who.member_id});

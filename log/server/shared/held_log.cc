@@ -1,10 +1,16 @@
 #include "log/server/shared/held_log.h"
 
+#include "log/client/embedded/embedded_admin.h"
+#include "log/directory/directory_coordinators.h"
+
 namespace weir::log {
 
 Result<std::unique_ptr<HeldLog>> HeldLog::hold(const std::string& path,
-                                               const SharedLogOptions& options) {
+                                               const SharedLogOptions& options, Role role) {
   WEIR_TRY_ASSIGN(auto log, EmbeddedLog::open(path, options.log));
+  if (role == Role::kSuccessor) {
+    static_cast<EmbeddedAdmin&>(log->admin()).directory().coordinators().members().set_successor();
+  }
   Result<std::unique_ptr<Server>> server = Server::start(*log, options.server);
   if (!server.ok()) {
     log->close().ignore("the server's error is the cause");

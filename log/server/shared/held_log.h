@@ -9,9 +9,10 @@ namespace weir::log {
 // Threading: thread-safe.
 class HeldLog final : public SharedLog {
  public:
+  enum class Role { kFirst, kSuccessor };
   // Errors: kLocked if another process holds the directory.
   static Result<std::unique_ptr<HeldLog>> hold(const std::string& path,
-                                               const SharedLogOptions& options);
+                                               const SharedLogOptions& options, Role role);
   // Closes the directory, so that a program that returns early leaves it clean.
   ~HeldLog() override { close().ignore("the next start recovers the directory"); }
   HeldLog(const HeldLog&) = delete;

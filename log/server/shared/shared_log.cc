@@ -25,7 +25,7 @@ Result<std::unique_ptr<SharedLog>> hold_directory(const std::string& path,
     WEIR_TRY_ASSIGN(auto node, NodeLog::start(path, options));
     return std::unique_ptr<SharedLog>(std::move(node));
   }
-  WEIR_TRY_ASSIGN(auto held, HeldLog::hold(path, options));
+  WEIR_TRY_ASSIGN(auto held, HeldLog::hold(path, options, HeldLog::Role::kFirst));
   return std::unique_ptr<SharedLog>(std::move(held));
 }
 

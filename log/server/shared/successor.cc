@@ -49,7 +49,7 @@ void Successor::attempt() {
   }
   const ExpectedSilence recovery;
   Result<std::unique_ptr<HeldLog>> held =
-      identity.ok() ? HeldLog::hold(path_, options_) : identity.error();
+      identity.ok() ? HeldLog::hold(path_, options_, HeldLog::Role::kSuccessor) : identity.error();
   if (held.ok()) {
     held_ = std::move(held).value();
     WEIR_INFO("the holder of the data directory exited; taking over directory={}", path_);

@@ -96,6 +96,9 @@ void Connection::close_if_expired(MonotonicTime now) {
 void Connection::finish() {
   is_finishing_ = true;
   must_linger_ = false;
+  if (broker_ != nullptr) {
+    broker_->keep_members();
+  }
   advance();
 }
 

@@ -55,7 +55,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void start(AcceptedClient client);
   void close(std::string_view reason);
   void close_if_expired(MonotonicTime now);
-  // Starts no more requests, and closes when those in progress are answered.
+  // For a stop of the server: starts no more requests, and closes when those in progress are answered.
   void finish();
 
   const std::string& peer() const { return peer_; }
