@@ -53,9 +53,13 @@ class Deployment:
         deadline, pause = time.monotonic() + PROGRESS_SECONDS_MAX, 0.5
         while not condition():
             if time.monotonic() > deadline:
-                raise Fatal("stall", subject, f"{what} after {PROGRESS_SECONDS_MAX} s")
+                raise Fatal("stall", subject, f"{what} after {PROGRESS_SECONDS_MAX} s\n{self.describe()}")
             self.sleep(pause)
             pause = min(1.5 * pause, 10)
+
+    def describe(self) -> str:
+        commands = [["status"], *(["group", "describe", group] for one in self.workloads.values() for group in one.groups)]
+        return "".join(self.servers.run(*command).stdout for command in commands)
 
     def start(self) -> None:
         self.servers.start()

@@ -35,12 +35,7 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
 
 
 def await_clean_status(deployment: Deployment) -> None:
-    try:
-        deployment.wait_until("weir", "", lambda: deployment.servers.run("status").returncode == 0)
-    except Fatal as fatal:
-        if fatal.failure.subject != "weir":
-            raise
-        deployment.fail("finding", "weir", deployment.servers.run("status").stdout)
+    deployment.wait_until("weir", "weir status has a finding", lambda: deployment.servers.run("status").returncode == 0)
 
 
 def check_calm(deployment: Deployment) -> None:
@@ -61,7 +56,7 @@ def run(deployment: Deployment) -> None:
     deployment.start()
     workloads = deployment.workloads.values()
     for workload in workloads:
-        if workload.group:
+        if workload.groups:
             deployment.in_background(lambda workload=workload: watch_status(deployment, workload))
     Events(deployment).run()
     deployment.sleep(2)

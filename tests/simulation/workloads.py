@@ -20,7 +20,7 @@ class Workload:
     """By default, the input numbers the records of each key."""
 
     name = ""
-    group = ""  # the consumer group, if it has one
+    groups: tuple[str, ...] = ()
     instance_count = 1
     input_form = "string"
     reads_committed = False
@@ -65,7 +65,7 @@ class Workload:
         return self.settings.get("processing.guarantee") == "exactly_once_v2"
 
     def offsets(self) -> list[dict[str, Any]]:
-        return self.servers.rows("group", "describe", self.group)
+        return [row for group in self.groups for row in self.servers.rows("group", "describe", group)]
 
     def is_done(self) -> bool:
         """Whether all input is processed and committed."""
@@ -102,7 +102,7 @@ class Pipeline(Workload):
     def __init__(self, plan: Plan, servers: Servers) -> None:
         super().__init__(plan, servers)
         self.model = json.loads(self.ask("describe"))
-        self.group = self.model["application_id"]
+        self.groups = tuple(self.model["groups"])
         self.inputs, self.outputs = self.model["topics"], {self.model["results"]: 1}
         self.fed = 0
         self.may_warn = ("lanes update their state in order of arrival", "takes each update of a table as a new event",
@@ -130,7 +130,7 @@ class Pipeline(Workload):
 
     def judge(self) -> Iterator[Failure]:
         for _ in range(30):  # a static member stays in the group until its session expires
-            if "memberId" not in self.servers.weir("-o", "json", "group", "describe", self.group, "--members"):
+            if not any("memberId" in self.servers.weir("-o", "json", "group", "describe", group, "--members") for group in self.groups):
                 break
             time.sleep(10)
         finishing = self.instances[0]
@@ -148,7 +148,7 @@ class Sessions(Workload):
     """tests/apps/session_program, whose replies hash each session's history."""
 
     name = "sessions"
-    group = "sessions-lanes"
+    groups = ("sessions-lanes",)
     instance_count = 2
 
     def __init__(self, plan: Plan, servers: Servers) -> None:

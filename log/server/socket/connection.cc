@@ -96,10 +96,13 @@ void Connection::close_if_expired(MonotonicTime now) {
 void Connection::finish() {
   is_finishing_ = true;
   must_linger_ = false;
+  advance();
+}
+
+void Connection::keep_members() {
   if (broker_ != nullptr) {
     broker_->keep_members();
   }
-  advance();
 }
 
 // Closing a socket with unread requests would reset it. The client could then miss responses, and

@@ -55,8 +55,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void start(AcceptedClient client);
   void close(std::string_view reason);
   void close_if_expired(MonotonicTime now);
-  // For a stop of the server: starts no more requests, and closes when those in progress are answered.
+  // Starts no more requests, and closes when those in progress are answered.
   void finish();
+  // See BrokerConnection::keep_members().
+  void keep_members();
 
   const std::string& peer() const { return peer_; }
   bool is_attached() const { return client_.is_attached; }

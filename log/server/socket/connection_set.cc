@@ -54,6 +54,7 @@ void ConnectionSet::add(AcceptedClient client) {
 
 void ConnectionSet::close_all() {
   for (const std::shared_ptr<Connection>& connection : snapshot()) {
+    connection->keep_members();
     connection->close("");
   }
 }
@@ -61,6 +62,7 @@ void ConnectionSet::close_all() {
 void ConnectionSet::drain() {
   is_draining_ = true;
   for (const std::shared_ptr<Connection>& connection : snapshot()) {
+    connection->keep_members();
     connection->finish();
   }
 }

@@ -56,6 +56,10 @@ Scenario pipeline_of(std::uint64_t number) {
 std::string describe(const Scenario& scenario) {
   nlohmann::json topics;
   nlohmann::json inputs;
+  std::vector<std::string> groups{scenario.application_id()};
+  if (scenario.steps.front().op == Op::kLanes) {
+    groups.push_back(scenario.application_id() + "-step1");
+  }
   for (std::size_t topic = 0; topic <= scenario.steps.size(); ++topic) {
     if (topic == 0 || scenario.steps[topic - 1].has_topic()) {
       topics[scenario.input_topic(topic)] = scenario.partitions_of(topic);
@@ -64,7 +68,7 @@ std::string describe(const Scenario& scenario) {
   for (const event_time::Input& input : scenario.inputs) {
     inputs.push_back({scenario.input_topic(input.topic), input.key, input.value, input.time});
   }
-  return nlohmann::json{{"application_id", scenario.application_id()},
+  return nlohmann::json{{"groups", groups},
                         {"text", scenario.describe()},
                         {"has_cache", scenario.has_cache},
                         {"times_rise", scenario.timing == event_time::Timing::kRising},
