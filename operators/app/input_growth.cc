@@ -1,5 +1,6 @@
 #include "operators/app/input_growth.h"
 
+#include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
@@ -64,7 +65,7 @@ Status InputGrowth::refresh_all() {
   }
   Status outcome;
   for (const std::string& name : names) {
-    if (Status refreshed = refresh(name); !refreshed.ok()) {
+    if (Status refreshed = update(name); !refreshed.ok()) {
       outcome = std::move(refreshed);
     }
   }
@@ -98,6 +99,11 @@ Result<GrownTopic> InputGrowth::describe(const std::string& name) {
 }
 
 Status InputGrowth::refresh(const std::string& name) {
+  const CurrentMetadata required;
+  return update(name);
+}
+
+Status InputGrowth::update(const std::string& name) {
   const Result<TopicDescription> found = log_.admin().describe_topic(name);
   if (!found.ok()) {
     return found.error().code() == Errc::kUnknownTopic ? Status() : found.status();

@@ -52,6 +52,7 @@ class InputGrowth {
   // Notices every growth that began before the call; on a shared log, that of a topic without
   // weir.key.hash up to a second later. Ignores a topic that was deleted. Errors: the log's.
   Status refresh(const std::string& name);
+  // Does not wait for a log that is slow to respond, and may then miss a growth.
   Status refresh_all();
 
   // Rises whenever find() would return something else.
@@ -70,6 +71,7 @@ class InputGrowth {
     MonotonicTime expected_until{};
   };
 
+  Status update(const std::string& name);
   // Returns whether the growth has to be described.
   bool observe(const TopicDescription& found, Entry& entry);
   Result<GrownTopic> describe(const std::string& name);

@@ -1,5 +1,6 @@
 #include "log/client/kafka/topic_catalog.h"
 
+#include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/internal/topic_growth.h>
 
 #include <fmt/core.h>
@@ -79,7 +80,9 @@ Status TopicCatalog::load_settings(std::span<TopicInfo> topics, Duration timeout
 }
 
 Result<TopicInfo> TopicCatalog::refresh(const std::string& name, Duration limit) {
+  Deadline fresh(kTopicCacheAge);
   Result<TopicInfo> loaded = with_retries(limit, [&](Duration timeout) -> Result<TopicInfo> {
+    fresh = Deadline(kTopicCacheAge);  // a response that was delayed is that much older
     WEIR_TRY_ASSIGN(const MetadataPtr metadata, client_.fetch_metadata(name, timeout));
     TopicInfo info = topic_info_of(*metadata->topics);
     WEIR_TRY(load_settings({&info, 1}, timeout));
@@ -87,7 +90,7 @@ Result<TopicInfo> TopicCatalog::refresh(const std::string& name, Duration limit)
   });
   const MutexLock lock(mutex_);
   if (loaded.ok()) {
-    cache_.insert_or_assign(name, Entry{*loaded, Deadline(kTopicCacheAge)});
+    cache_.insert_or_assign(name, Entry{*loaded, fresh});
   } else if (loaded.error().code() == Errc::kUnknownTopic) {
     cache_.erase(name);
   }
@@ -95,26 +98,28 @@ Result<TopicInfo> TopicCatalog::refresh(const std::string& name, Duration limit)
 }
 
 Result<TopicInfo> TopicCatalog::find(const std::string& name) {
+  const bool must_be_current = weir::internal::CurrentMetadata::is_active();
   bool existed = false;
   {
     const MutexLock lock(mutex_);
     const auto found = cache_.find(name);
     existed = found != cache_.end();
-    if (existed && !found->second.fresh.expired()) {
+    if (existed && !found->second.fresh.expired() &&
+        !(must_be_current && found->second.is_outdated)) {
       return found->second.info;
     }
   }
   if (!existed) {
     return refresh(name);
   }
-  Result<TopicInfo> loaded = refresh(name, kTopicCacheAge);
+  Result<TopicInfo> loaded = must_be_current ? refresh(name) : refresh(name, kTopicCacheAge);
   if (!loaded.ok() && loaded.error().code() == Errc::kUnknownTopic) {
     // The response may have come from a broker that has not learned of a new topic yet.
     with_retries(std::chrono::milliseconds(500), [&](Duration) -> Status {
       loaded = refresh(name, kTopicCacheAge);
       return loaded.ok() ? Status() : Error(Errc::kUnavailable, "");
     }).ignore("`loaded` has the error");
-  } else if (!loaded.ok() && is_retriable(loaded.error().code())) {
+  } else if (!loaded.ok() && is_retriable(loaded.error().code()) && !must_be_current) {
     const MutexLock lock(mutex_);
     if (const auto found = cache_.find(name); found != cache_.end()) {
       found->second.fresh = Deadline(5 * kTopicCacheAge);
