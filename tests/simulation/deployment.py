@@ -94,10 +94,12 @@ class Deployment:
             if service in workload.instances:
                 workload.on_crash(service)
 
-    def stop(self, service: Service) -> None:
+    def stop(self, service: Service, may_fail: bool = False) -> None:
         """session_program handles the signal only once it has opened the log."""
         code = service.end(signal.SIGTERM)
-        if code != 0 and not (code == -signal.SIGTERM and service.name.startswith("sessions")):
+        if code > 0 and may_fail:
+            self.on_crash(service)
+        elif code != 0 and not (code == -signal.SIGTERM and service.name.startswith("sessions")):
             self.on_exit(service, code)
 
     def pause_traffic(self) -> None:

@@ -73,7 +73,8 @@ class Events:
         time.sleep(0.1)  # until it handles signals
 
     def stop(self, service: Service, event: Event) -> None:
-        self.deployment.stop(service)
+        """During a fault, a process may report that it could not commit."""
+        self.deployment.stop(service, may_fail=self.deployment.plan.has_faults())
 
     def restart(self, service: Service, event: Event) -> None:
         self.stop(service, event)

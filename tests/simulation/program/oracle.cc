@@ -38,7 +38,7 @@ std::map<std::string, std::vector<Row>> histories(const std::vector<Row>& rows) 
 // Such a step gives its result for each record at once, and the order of its input is specified.
 bool keeps_order(const Step& step) {
   return !step.is_table && (step.op == Op::kFold || step.op == Op::kTtl || step.op == Op::kDistinct ||
-                            step.op == Op::kLanes);
+                            (step.op == Op::kLanes && step.rekey == event_time::Rekey::kNone));
 }
 
 }  // namespace
@@ -92,7 +92,7 @@ std::string judge(const Scenario& scenario, std::istream& lines) {
   }
   for (std::size_t index = 0; index < actual.size(); ++index) {
     if (keeps_order(scenario.steps[index]) && histories(expected[index]) != histories(actual[index])) {
-      return fmt::format("order: step {} gives a key's results in another order", index + 1);
+      return fmt::format("order: step {} gives a key's results in another order\n", index + 1);
     }
   }
   const std::string repeated = find_difference(scenario, expected, actual, Repeats::kRefused);
