@@ -46,6 +46,7 @@ Status KafkaGroup::start_member(std::vector<std::string> assignors) {
   forget_membership();
   offers_upgrade_ = prefers_cooperative() && options.assignors.front() == kUpgradeAssignor;
   member_ = std::move(member);
+  last_member_id_.clear();
   needs_new_member_ = false;
   assignors_ = std::move(options.assignors);
   return {};
@@ -99,6 +100,9 @@ Status KafkaGroup::poll() {
     if (!next.ok() && member_->has_wrong_assignor()) {
       return switch_assignor(std::move(next).error());
     }
+    if (!next.ok() && next.error().code() == Errc::kFenced && !last_member_id_.empty()) {
+      return restart_unless_replaced(std::move(next).error());
+    }
     WEIR_TRY_ASSIGN(const std::optional<Rebalance> rebalance, std::move(next));
     if (!rebalance) {
       break;
@@ -132,9 +136,24 @@ bool KafkaGroup::was_expelled(const GroupMetadata& member) const {
 Status KafkaGroup::restart_expelled() {
   const std::vector<TopicPartition> lost(owned_.begin(), owned_.end());
   forget_membership();
-  listener_->on_lost(lost);
+  if (!lost.empty()) {
+    listener_->on_lost(lost);
+  }
   member_.reset();
   return start_member(assignors_);
+}
+
+// After a timeout librdkafka forgets its member id, but sends heartbeats until the loss is
+// acknowledged. A coordinator that still lists the static member takes them for a duplicate's.
+Status KafkaGroup::restart_unless_replaced(Error fenced) {
+  const Result<GroupDescription> group = coordinators_.describe(id_);
+  if (!group.ok()) {
+    return is_retriable(group.error().code()) ? group.error() : std::move(fenced);
+  }
+  const bool is_replaced = std::ranges::any_of(group->members, [this](const auto& member) {
+    return member.instance_id == options_.instance_id && member.member_id != last_member_id_;
+  });
+  return is_replaced ? std::move(fenced) : restart_expelled();
 }
 
 Status KafkaGroup::deliver(const Rebalance& rebalance) {
@@ -145,7 +164,7 @@ Status KafkaGroup::deliver(const Rebalance& rebalance) {
   if (rebalance.kind == Rebalance::Kind::kAssigned) {
     switches_ = 0;
     upgrade_ends_ = Deadline(Duration::zero());
-    assigned_member_id_ = member.member_id;
+    last_member_id_ = assigned_member_id_ = member.member_id;
     owned_.insert(rebalance.partitions.begin(), rebalance.partitions.end());
     listener_->on_assigned(rebalance.partitions);
     return {};

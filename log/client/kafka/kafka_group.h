@@ -54,6 +54,7 @@ class KafkaGroup final : public Group {
   Status become_cooperative();
   bool was_expelled(const GroupMetadata& member) const;
   Status restart_expelled();
+  Status restart_unless_replaced(Error fenced);
   Status replace_member();
   Status deliver(const Rebalance& rebalance);
   void forget_membership();
@@ -73,6 +74,7 @@ class KafkaGroup final : public Group {
   std::vector<std::string> assignors_;      // of member_
   std::set<TopicPartition> owned_;          // as the listener was told
   std::string assigned_member_id_;          // that has the listener's partitions; empty: none
+  std::string last_member_id_;              // of member_'s last assignment, even if that is lost
   std::unique_ptr<MembershipWatch> watch_;  // created by the first assured_time()
   int switches_ = 0;                        // of the assignor, since the last assignment
   bool offers_upgrade_ = false;             // the present member does
