@@ -1,8 +1,7 @@
 #include "log/coordinator/group/group_coordinator.h"
 
-#include "log/coordinator/group/group_shard_options.h"
-
 #include "log/coordinator/group/consumer_protocol.h"
+#include "log/coordinator/group/group_shard_options.h"
 
 #include <algorithm>
 #include <chrono>
@@ -114,6 +113,11 @@ GroupError GroupCoordinator::heartbeat(const GroupIdentity& who, GroupTime now) 
   ClassicGroup* group = find(who.group);
   if (group == nullptr) {
     return GroupError::kUnknownMemberId;
+  }
+  // librdkafka sends heartbeats with a new id while it gives up lost partitions. After Kafka's
+  // UNKNOWN_MEMBER_ID it asks for another, and the rebalance waits until the first one expires.
+  if (group->pending.contains(who.member_id)) {
+    return GroupError::kRebalanceInProgress;
   }
   if (const GroupError error = hear_from(*group, who, now); error != GroupError::kNone) {
     return error;
@@ -250,10 +254,10 @@ void GroupCoordinator::load(const std::string& group_id, const GroupValue& value
       // No connection can tell that such a member has ended, and one that lives reconnects at once.
       constexpr std::int32_t kReattachMs = 3000;
       const bool was_attached = added.client_host == kAttachedHost && !added.instance_id;
-      arm_session(group, added,
-                  was_attached ? std::min(kReattachMs, added.session_timeout_ms)
-                               : added.session_timeout_ms,
-                  now);
+      arm_session(
+          group, added,
+          was_attached ? std::min(kReattachMs, added.session_timeout_ms) : added.session_timeout_ms,
+          now);
     }
   }
   if (value.leader && group.find(*value.leader) != nullptr) {

@@ -118,6 +118,17 @@ TEST(GroupJoin, AnIdThatNobodyUsesIsForgottenAfterTheSessionTimeout) {
   EXPECT_EQ(w.joins[w.join(request)].error, GroupError::kUnknownMemberId);
 }
 
+TEST(GroupJoin, AHeartbeatWithANewIdIsToldToJoinWithIt) {
+  GroupWorld w;
+  JoinGroupRequest request = GroupWorld::consumer();
+  request.requires_known_id = true;
+  request.member_id = w.joins[w.join(request)].member_id;
+  EXPECT_EQ(w.heartbeat(request.member_id, -1), GroupError::kRebalanceInProgress);
+  const RequestToken token = w.join(request);
+  w.advance(0);
+  EXPECT_EQ(w.joins[token].error, GroupError::kNone);
+}
+
 TEST(GroupJoin, TheProtocolIsVotedFor) {
   GroupWorld w;
   JoinGroupRequest one = GroupWorld::consumer();
