@@ -19,6 +19,8 @@ std::optional<weir::internal::KeyHash> key_hash_of(const TopicConfig& config);
 // Errors: kCorrupt.
 Result<weir::internal::TopicGrowth> growth_of(const TopicConfig& config);
 KeyPlacement key_placement_of(const TopicImage& topic);
+// False if the topic grows in order, or has the name of one whose writer chooses each partition.
+bool growth_may_reorder_keys(const TopicImage& topic);
 
 // The records that announce the growth, without those of the new partitions.
 // Requires: key_hash_of() the topic. Errors: kInvalidArgument, kCorrupt.

@@ -361,10 +361,12 @@ std::string topic_growth_message(const TopicImage& before, std::int32_t partitio
     return fmt::format("an ordered growth is announced topic={} before={} after={}", before.name,
                        before.partitions, partitions);
   }
-  return fmt::format(
-      "partitions were added topic={} before={} after={}: keys can move to other partitions, so "
-      "their new records can be read before their old ones",
-      before.name, before.partitions, partitions);
+  return fmt::format("partitions were added topic={} before={} after={}{}", before.name,
+                     before.partitions, partitions,
+                     growth_may_reorder_keys(before)
+                         ? ": keys can move to other partitions, so their new records can be read "
+                           "before their old ones"
+                         : "");
 }
 
 }  // namespace weir::log
