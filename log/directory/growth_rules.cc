@@ -32,13 +32,13 @@ Result<weir::internal::TopicGrowth> growth_of(const TopicConfig& config) {
   return weir::internal::TopicGrowth::parse(setting_text(config, weir::internal::kGrowthSetting));
 }
 
-// A node applies the settings of an announcement before it knows the new partitions, so a growth in
-// progress does not depend on the partition count.
 bool growth_may_reorder_keys(const TopicImage& topic) {
   return !key_hash_of(topic.config) && !topic.name.ends_with("-changelog") &&
          !topic.name.ends_with("-session-lane-map") && !topic.name.ends_with("-session-families");
 }
 
+// A node applies the settings of an announcement before it knows the new partitions, so a growth in
+// progress does not depend on the partition count.
 KeyPlacement key_placement_of(const TopicImage& topic) {
   const Result<weir::internal::TopicGrowth> growth = growth_of(topic.config);
   if (!growth.ok() || growth->steps.empty()) {

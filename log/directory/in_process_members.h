@@ -3,6 +3,7 @@
 #include "log/coordinator/group/group_shard.h"
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <map>
 #include <string>
@@ -12,7 +13,7 @@ namespace weir::log {
 // The groups that are open in the process that holds a directory. Their members send no heartbeats:
 // they stay alive as long as they poll within max.poll.interval.ms.
 //
-// Threading: confined to the queue of the shards, except set_successor().
+// Threading: confined to the queue of the shards, except await_attached().
 class InProcessMembers final : public LocalMembers {
  public:
   using Id = std::uint64_t;
@@ -26,13 +27,13 @@ class InProcessMembers final : public LocalMembers {
   void note_poll(Id id);
   // Forgets the groups that were closed before `time`.
   void forget_closed(Timestamp time);
-  // Requires: no group has been loaded.
-  void set_successor() { is_successor_ = true; }
+  // After a takeover, before the server starts. A member that lives loads its group in this time.
+  void await_attached() { awaits_until_ = clock_.monotonic() + std::chrono::seconds(3); }
 
   void keep_alive(GroupManager& groups, GroupTime now, GroupEffects& out) override;
   void on_change(const std::string& group) override;
   std::optional<Timestamp> closed_at(const std::string& group) const override;
-  bool is_successor() const override { return is_successor_; }
+  bool awaits_attached() const override { return clock_.monotonic() < awaits_until_.load(); }
 
  private:
   struct Member {
@@ -48,7 +49,7 @@ class InProcessMembers final : public LocalMembers {
   std::map<Id, Member> members_;
   std::map<std::string, Timestamp> closed_at_;
   Id last_id_ = 0;
-  std::atomic<bool> is_successor_ = false;
+  std::atomic<MonotonicTime> awaits_until_ = MonotonicTime::min();
 };
 
 }  // namespace weir::log

@@ -58,7 +58,7 @@ PlannedRecords plan_topic_change(const Features& features, const TopicImage& top
 TopicConfig changed_config(const TopicImage& topic, const TopicConfig& set,
                            const std::vector<std::string>& remove);
 
-// The line that is logged when a topic has grown. It is a warning unless the growth is ordered.
+// The line that is logged when a topic has grown.
 std::string topic_growth_message(const TopicImage& before, std::int32_t partitions);
 
 }  // namespace weir::log

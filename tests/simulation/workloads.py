@@ -129,14 +129,14 @@ class Pipeline(Workload):
         return super().growable_topics() if self.model["times_rise"] else list(self.outputs)
 
     def judge(self) -> Iterator[Failure]:
-        for _ in range(30):  # a static member stays in the group until its session expires
-            if not any("memberId" in self.servers.weir("-o", "json", "group", "describe", group, "--members") for group in self.groups):
-                break
-            time.sleep(10)
         finishing = self.instances[0]
         finishing.command = lambda name, command=finishing.command: [*command(name), "--finish"]
         finishing.start()
-        if code := finishing.end(0):
+        if (code := finishing.end(0)) and "group.instance.id" in self.settings:
+            time.sleep(60)  # the other static member stays in the group until its session expires
+            finishing.start()
+            code = finishing.end(0)
+        if code:
             raise Fatal("exit", finishing.name, f"--finish exited with {code}: {finishing.last_words()}")
         rows = self.servers.read(self.model["results"], "long")
         if verdict := self.ask("judge", "".join(f"{row['timestamp']} {row['key']} {row['value']}\n" for row in rows)):

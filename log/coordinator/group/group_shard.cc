@@ -71,7 +71,7 @@ void GroupShard::remove_former_locals(const std::string& group, const GroupValue
   std::vector<LeavingMember> gone;
   for (const GroupMemberValue& member : value.members) {
     const bool has_ended = member.client_host == kInProcessHost ||
-                           (member.client_host == kAttachedHost && !locals_->is_successor());
+                           (member.client_host == kAttachedHost && !locals_->awaits_attached());
     if (has_ended && !member.instance_id) {
       gone.push_back({member.member_id, std::nullopt});
     }

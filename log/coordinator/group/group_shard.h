@@ -21,8 +21,8 @@ class LocalMembers {
   virtual void on_change(const std::string& group) = 0;
   // When the group was last open, at the earliest when the directory was opened; nullopt if it is.
   virtual std::optional<Timestamp> closed_at(const std::string& group) const = 0;
-  // Whether this process was attached to the previous holder, as others may still be.
-  virtual bool is_successor() const = 0;
+  // Whether this process has just taken over, so that attached processes are still reconnecting.
+  virtual bool awaits_attached() const = 0;
 };
 
 // The driver of GroupManager for one partition of `__consumer_offsets`, on a cluster node or in a

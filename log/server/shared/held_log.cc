@@ -9,7 +9,7 @@ Result<std::unique_ptr<HeldLog>> HeldLog::hold(const std::string& path,
                                                const SharedLogOptions& options, Role role) {
   WEIR_TRY_ASSIGN(auto log, EmbeddedLog::open(path, options.log));
   if (role == Role::kSuccessor) {
-    static_cast<EmbeddedAdmin&>(log->admin()).directory().coordinators().members().set_successor();
+    static_cast<EmbeddedAdmin&>(log->admin()).directory().coordinators().members().await_attached();
   }
   Result<std::unique_ptr<Server>> server = Server::start(*log, options.server);
   if (!server.ok()) {
