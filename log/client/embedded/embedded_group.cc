@@ -135,6 +135,7 @@ Status EmbeddedGroup::join(std::vector<std::string> topics, std::string user_dat
   } else if (phase_ == Phase::kMember) {
     phase_ = Phase::kMustJoin;
   }
+  has_new_subscription_ = true;
   listener_ = &listener;
   topics_seen_ = 0;
   return {};
@@ -263,6 +264,7 @@ Result<bool> EmbeddedGroup::step() {
     case Phase::kSyncing:
       return take_sync();
     case Phase::kMember:
+      WEIR_ASSERT(requested_topics_ == topics_);
       if (is_leader_ && topics_changed_for_leader()) {
         phase_ = Phase::kMustJoin;
         return true;
@@ -282,6 +284,8 @@ Status EmbeddedGroup::ask_to_join() {
   give_up(gone);
   ConsumerSubscription subscription;
   subscription.topics.assign(topics_.begin(), topics_.end());
+  requested_topics_ = topics_;
+  has_new_subscription_ = false;
   if (!user_data_.empty()) {
     subscription.user_data = user_data_;
   }
@@ -398,7 +402,8 @@ Result<bool> EmbeddedGroup::take_sync() {
         .error()
         .with_context(fmt::format("what the leader of group {} assigned", group_id_));
   }
-  phase_ = Phase::kMember;
+  // A subscription that changed during this rebalance needs another one.
+  phase_ = has_new_subscription_ ? Phase::kMustJoin : Phase::kMember;
   take_assignment(*assignment);
   return phase_ != Phase::kMember;
 }

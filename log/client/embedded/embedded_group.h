@@ -117,6 +117,8 @@ class EmbeddedGroup final : public Group {
 
   std::set<std::string> topics_;
   std::string user_data_;
+  std::set<std::string> requested_topics_;  // of the last JoinGroup
+  bool has_new_subscription_ = false;       // join() was called since then
   std::string assigned_user_data_;
   GroupListener* listener_ = nullptr;  // null: not joined
   Phase phase_ = Phase::kMustJoin;
