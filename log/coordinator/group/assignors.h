@@ -50,8 +50,8 @@ GroupAssignment assign_range(const PartitionCounts& topics,
 GroupAssignment assign_round_robin(const PartitionCounts& topics,
                                    const std::vector<GroupSubscriber>& members);
 // As balanced as the subscriptions allow: no member could give a partition to one that has two
-// fewer, also not over others. Among those it keeps what members own, as far as they agree about
-// it; when all subscribe to the same topics, it keeps as much as possible.
+// fewer, also not over others. Among those it keeps as much as possible of what members own, as far
+// as they agree about it.
 GroupAssignment assign_sticky(const PartitionCounts& topics,
                               const std::vector<GroupSubscriber>& members);
 // The sticky one without the partitions that another member still owns: that one gives them up

@@ -1,5 +1,7 @@
 #include "log/coordinator/group/assignors.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <deque>
 #include <utility>
@@ -20,6 +22,11 @@ class Sticky {
     std::set<std::size_t> kept;  // of those: owned before, so they are better left here
   };
   static constexpr std::size_t kNobody = SIZE_MAX;
+  // How a member is reached in a search.
+  struct Step {
+    std::size_t member = kNobody;     // where it comes from
+    std::size_t partition = kNobody;  // what moves
+  };
 
   void find_former_owners();
   void keep_equal();
@@ -27,6 +34,11 @@ class Sticky {
   void give_out();
   void balance();
   bool shorten(std::size_t from);
+  void keep_most();
+  std::size_t count_displaced() const;
+  template <class Visit>
+  void for_each_step(std::size_t from, const Visit& visit) const;
+  std::size_t find_gainful_cycle(std::vector<Step>& back) const;
   void give(std::size_t partition, std::size_t member);
   void move(std::size_t partition, std::size_t from, std::size_t to);
   bool wants(std::size_t member, std::size_t partition) const;
@@ -176,10 +188,6 @@ void Sticky::give_out() {
 // such a chain from anybody the assignment is as balanced as can be (Harvey, Ladner, Lovasz, Tamir:
 // Semi-matchings for bipartite graphs and load balancing, 2003).
 bool Sticky::shorten(std::size_t from) {
-  struct Step {
-    std::size_t member = kNobody;     // where it comes from
-    std::size_t partition = kNobody;  // what moves
-  };
   const std::size_t size = members_[from].has.size();
   std::vector<Step> back(members_.size());
   std::vector<bool> seen(members_.size(), false);
@@ -227,6 +235,79 @@ void Sticky::balance() {
   }
 }
 
+std::size_t Sticky::count_displaced() const {
+  auto displaced = former_.size() - static_cast<std::size_t>(std::ranges::count(former_, kNobody));
+  for (const Member& member : members_) {
+    displaced -= member.kept.size();
+  }
+  return displaced;
+}
+
+// A move costs 1 if it takes a partition from its former owner, and -1 if it returns one. A step
+// without a partition lets two members whose sizes differ by one trade these sizes.
+template <class Visit>
+void Sticky::for_each_step(std::size_t from, const Visit& visit) const {
+  for (const std::size_t p : members_[from].has) {
+    const int taken = former_[p] == from ? 1 : 0;
+    for (const std::size_t to : readers_of(p)) {
+      visit(Step{from, p}, to, former_[p] == to ? taken - 1 : taken);
+    }
+  }
+  for (std::size_t to = 0; to < members_.size(); ++to) {
+    if (members_[to].has.size() == members_[from].has.size() + 1) {
+      visit(Step{from, kNobody}, to, 0);
+    }
+  }
+}
+
+// A member on a cycle of steps with a negative cost, or kNobody (Bellman-Ford). Either is known
+// after at most one pass for each member.
+std::size_t Sticky::find_gainful_cycle(std::vector<Step>& back) const {
+  back.assign(members_.size(), {});
+  std::vector<std::int64_t> costs(members_.size(), 0);
+  std::size_t last = kNobody;
+  const auto offer = [&](const Step& step, std::size_t to, int cost) {
+    if (costs[step.member] + cost < costs[to]) {
+      costs[to] = costs[step.member] + cost;
+      back[to] = step;
+      last = to;
+    }
+  };
+  while (last == kNobody) {
+    for (std::size_t from = 0; from < members_.size(); ++from) {
+      for_each_step(from, offer);
+    }
+    if (last == kNobody) {
+      break;
+    }
+    for (std::size_t i = 0; i < members_.size() && last != kNobody; ++i) {
+      last = back[last].member;
+    }
+  }
+  return last;
+}
+
+// Each generation of a cooperative group then revokes fewer partitions than the one before, even if
+// some members miss it. Otherwise the group can rebalance forever.
+void Sticky::keep_most() {
+  std::vector<Step> back;
+  for (std::size_t displaced = count_displaced(); displaced > 0;) {
+    const std::size_t first = find_gainful_cycle(back);
+    if (first == kNobody) {
+      return;
+    }
+    std::size_t to = first;
+    do {
+      if (back[to].partition != kNobody) {
+        move(back[to].partition, back[to].member, to);
+      }
+      to = back[to].member;
+    } while (to != first);
+    const std::size_t before = std::exchange(displaced, count_displaced());
+    WEIR_ASSERT(displaced < before);
+  }
+}
+
 GroupAssignment Sticky::run() {
   if (!members_.empty() && !partitions_.empty()) {
     if (equal_) {
@@ -236,6 +317,7 @@ GroupAssignment Sticky::run() {
       keep_all();
       give_out();
       balance();
+      keep_most();
     }
   }
   GroupAssignment assignment;

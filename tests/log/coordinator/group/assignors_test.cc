@@ -428,5 +428,23 @@ TEST(AssignorProperties, ACooperativeGroupSettlesAndNeverGivesWhatAnotherStillHa
   }
 }
 
+// A member that gives a partition up rejoins at once, so slower ones can miss that generation. If
+// each generation could revoke other partitions, the group might never settle.
+TEST(AssignorProperties, HandingOverPartitionsRevokesNoOthers) {
+  Rng rng(6);
+  for (int i = 0; i < 2'000; ++i) {
+    SomeGroup group = random_group(rng);
+    const GroupAssignment first = assign_cooperative_sticky(group.topics, group.members);
+    for (GroupSubscriber& one : group.members) {
+      one.owned = first.at(one.member_id);
+      one.generation = 10;
+    }
+    const GroupAssignment second = assign_cooperative_sticky(group.topics, group.members);
+    for (const GroupSubscriber& one : group.members) {
+      ASSERT_TRUE(std::ranges::includes(second.at(one.member_id), one.owned)) << "group " << i;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace weir::log::assignors_test
