@@ -232,6 +232,9 @@ Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
   plan_succession(state);
   const RecordedState& before = state.before;
   const RecordedState& after = state.after;
+  if (before.name != after.name && !after.is_lanes) {
+    migration_.renames.push_back({before.name, after.name, after.sources});
+  }
   const std::int32_t partitions = state.partitions_before;
   const bool is_same_data = state.upgrade == nullptr && before.changelog == after.changelog;
   if (is_same_data && partitions == 0) {

@@ -18,6 +18,7 @@ struct Migration {
   std::vector<State> states;
   std::vector<OffsetHandover> handovers;
   std::vector<Succession> successions;
+  std::vector<StoreRename> renames;
   std::vector<std::string> warnings;    // logged once it is done
   std::unique_ptr<MigrationLock> lock;  // held if it changes data
 };

@@ -490,6 +490,9 @@ Status StateMigrator::apply(const Migration& migration, RecordedPlan next,
     WEIR_TRY(handover.commit());
   }
   WEIR_TRY(inherit(migration, topics, next));
+  for (const StoreRename& rename : migration.renames) {
+    WEIR_TRY(rename_operator_times(log_, options_.application_id, rename));
+  }
   WEIR_TRY(record(next));
   for (const Succession& succession : migration.successions) {
     WEIR_TRY(registry_.save_times(succession.to_group, succession.to.front(), {}));

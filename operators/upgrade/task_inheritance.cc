@@ -34,7 +34,41 @@ void raise_progress(const InputProgress& by, InputProgress& progress) {
   progress.release = std::min(progress.release, by.release);
 }
 
+// The previous program may run again until the plan is recorded, so it keeps its names if they fit.
+std::string with_renamed_times(const CommitMetadata& before, const StoreRename& rename) {
+  CommitMetadata copied = before;
+  CommitMetadata moved = before;
+  for (const auto& [name, time] : before.processors) {
+    const std::size_t end = std::min(name.find_first_of(":#"), name.size());
+    if (name.substr(0, end) == rename.from && !name.starts_with("weir:")) {
+      const std::string renamed = rename.to + name.substr(end);
+      copied.processors[renamed] = moved.processors[renamed] = time;
+      moved.processors.erase(name);
+    }
+  }
+  const std::string bytes = encode_commit_metadata(copied);
+  return bytes.size() <= kCommitMetadataBytesMax ? bytes : encode_commit_metadata(moved);
+}
+
 }  // namespace
+
+Status rename_operator_times(Backend& log, const std::string& group, const StoreRename& rename) {
+  WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> stored, log.admin().group_offsets(group));
+  std::vector<PartitionOffset> changed;
+  for (auto [partition, committed] : stored) {
+    const Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
+    if (std::ranges::count(rename.sources, partition.topic) > 0 && metadata.ok() &&
+        !metadata->processors.empty()) {
+      committed.metadata = with_renamed_times(*metadata, rename);
+      changed.emplace_back(partition, committed);
+    }
+  }
+  if (changed.empty()) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const std::unique_ptr<Group> committer, log.make_group(group));
+  return committer->commit(changed);
+}
 
 void TaskInheritance::Times::add(const CommittedOffset& committed) {
   Result<CommitMetadata> other = decode_commit_metadata(committed.metadata);

@@ -22,6 +22,18 @@ struct Succession {
   std::string to_group;
 };
 
+// A store that has a new name. `sources` are the topics that its tasks now read.
+struct StoreRename {
+  std::string from;
+  std::string to;
+  std::vector<std::string> sources;
+};
+
+// Operators keep their times in the committed offsets, under the names of their stores. This copies
+// them to the new name, so that closed windows stay closed. It can be repeated.
+// Requires: the group has no members.
+Status rename_operator_times(Backend& log, const std::string& group, const StoreRename& rename);
+
 // Gives the successors of tasks what their committed offsets hold. Each gets the latest times of the
 // tasks that its keys come from, so that closed windows stay closed, and an offset in each partition
 // that is new. Lanes get the highest fencing generation instead of times. Both steps can be repeated.
