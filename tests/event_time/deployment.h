@@ -1,7 +1,10 @@
 #pragma once
 
+#include "tests/event_time/interrupted_backend.h"
+
 #include <weir/log/embedded_log.h>
 #include <weir/operators/app.h>
+#include <weir/operators/session.h>
 #include <weir/runtime/rng.h>
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/manual_executor.h>
@@ -15,6 +18,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::test::event_time {
 
@@ -22,6 +26,8 @@ using Settings = std::map<std::string, std::string>;
 
 // The last midnight before the start of a ManualClock.
 inline constexpr Timestamp kMidnight = 1'699'920'000'000;
+
+inline constexpr const char* kSessionGroup = "sessions";  // of Deployment::Options::open_sessions
 
 // Instances of one application on an EmbeddedLog in memory.
 class Deployment final : public Backend {
@@ -33,21 +39,51 @@ class Deployment final : public Backend {
     // Sources fetch little at a time and stall at random, and instances run at different speeds.
     bool is_uneven = false;
     std::size_t fetch_bytes_max = SIZE_MAX;  // of a partition, unless `is_uneven`
+    // Other instances run inside the calls that an instance makes to the log. Not with threads.
+    bool is_interrupted = false;
+    bool is_shared = false;  // the log claims that other processes use it, as Kafka does
+    // Runs in each step, after the instances and before the log's own work.
+    std::function<Status()> each_step = {};
+    // If set, each instance also runs the session processor that it opens. Not with threads.
+    std::function<Result<std::unique_ptr<SessionProcessor>>(Backend&, const Environment&,
+                                                            const AppOptions&)>
+        open_sessions = {};
+  };
+  // What happens to an instance inside one of its next calls to the log. All but kLives require
+  // Options::is_interrupted.
+  enum class Fate {
+    kLives,
+    kDies,   // as by `kill -9`: its transactions stay open, and its groups wait for it
+    kHangs,  // until the other instances have taken its tasks
+  };
+  struct Instance {
+    std::unique_ptr<InterruptedBackend> backend;  // null unless Options::is_interrupted
+    std::unique_ptr<App> app;
+    std::unique_ptr<SessionProcessor> sessions;
+    Fate fate = Fate::kLives;
+    bool is_running = false;  // the caller is inside one of its functions
+
+    bool is_dead() const { return backend != nullptr && backend->is_dead(); }
   };
   static constexpr Duration kStep = std::chrono::milliseconds(20);
 
   Deployment(const Options& options, std::function<Topology()> topology);
 
   // `name` names the instance's state directory.
-  Status start(const std::string& name, const Settings& settings);
-  Status stop(const std::string& name);
-  void crash(const std::string& name) { apps_.erase(name); }
-  const std::map<std::string, std::unique_ptr<App>>& instances() const { return apps_; }
+  Status start(const std::string& name, const Settings& settings, Fate fate = Fate::kLives);
+  Status stop(const std::string& name, Fate fate = Fate::kLives);
+  // Destroys the instance, which aborts its transactions and leaves its groups.
+  void crash(const std::string& name);
+  // Steps until the instance has met its fate.
+  Status interrupt(const std::string& name, Fate fate);
+  const std::map<std::string, Instance>& instances() const { return instances_; }
 
   Status step(std::int64_t steps = 1);
   // Errors: an instance's, or kTimedOut with `what` and the metrics that show what tasks wait for.
   Status step_until(std::string_view what, const std::function<Result<bool>()>& done);
   Status drain();
+  // Steps until no group has a member and no transaction is open. Requires: no instance.
+  Status await_departures();
   // Requires: one instance.
   Status finish_input();
   // The sum over all instances and labels.
@@ -64,12 +100,15 @@ class Deployment final : public Backend {
     return log_->make_group(id);
   }
   Result<std::unique_ptr<Group>> make_group_member(const std::string& id,
-                                                   const GroupOptions& options) override {
-    return log_->make_group_member(id, options);
-  }
+                                                   const GroupOptions& options) override;
+  bool is_shared() const override { return options_.is_shared; }
 
  private:
   Environment environment();
+  Status create_process_ids(const AppOptions& options);
+  Status run(Instance& instance, const std::function<Status()>& work);
+  Status step_instances();
+  void on_call(Instance& instance, InterruptedBackend::Call call);
   std::string describe_waits();
 
   Options options_;
@@ -81,7 +120,10 @@ class Deployment final : public Backend {
   testing::ManualExecutor manual_executor_{clock_};
   std::unique_ptr<Executor> thread_executor_;
   std::unique_ptr<log::EmbeddedLog> log_;
-  std::map<std::string, std::unique_ptr<App>> apps_;
+  std::vector<std::unique_ptr<InterruptedBackend>> dead_;  // they keep their connections open
+  bool is_in_call_ = false;  // other instances are running inside a call
+  Status failure_in_call_;
+  std::map<std::string, Instance> instances_;
 };
 
 }  // namespace weir::test::event_time

@@ -190,7 +190,7 @@ double most_held(std::int64_t records) {
   pipeline.store();
   pipeline.start(
       {{"weir.repartition.ahead.max.bytes", "4096"}, {"buffered.records.per.partition", "100"}});
-  const auto watch = pipeline.deployment.instances().at("a")->watch_drain().value();
+  const auto watch = pipeline.deployment.instances().at("a").app->watch_drain().value();
   double most = 0;
   EXPECT_TRUE(succeeds(pipeline.deployment.step_until("the replay", [&] {
     most = std::max(most, pipeline.deployment.metric("weir_task_held_records"));

@@ -25,17 +25,17 @@ struct Event {
 };
 using Events = std::vector<Event>;
 
-// Each partition keeps its order, so a record is merged by the highest timestamp up to it. Tables
-// go first on ties, and then the lower partition.
+// Each partition keeps its order, so a record is merged by the highest timestamp up to it. Inputs
+// that are looked up go first on ties, and then the lower partition.
 std::map<std::size_t, Events> merge_inputs(const Scenario& scenario) {
   std::map<std::pair<std::size_t, PartitionId>, Timestamp> highest;
   std::set<std::tuple<Timestamp, bool, std::size_t, PartitionId, std::size_t>> order;
   for (const Input& input : scenario.inputs) {
     const PartitionId partition = partition_for_key(input.key, scenario.partitions_of(input.topic));
     Timestamp& time = highest[{input.topic, partition}];
-    time = std::max(time, input.time);
-    const bool is_stream = input.topic == 0 || scenario.steps[input.topic - 1].op != Op::kTableJoin;
-    order.emplace(time, is_stream, input.topic, partition, order.size());
+    const Step reader = input.topic == 0 ? Step() : scenario.steps[input.topic - 1];
+    time = reader.loads_first ? 0 : std::max(time, input.time);
+    order.emplace(time, !reader.looks_up_side(), input.topic, partition, order.size());
   }
   std::map<std::size_t, Events> topics;
   std::size_t rank = 0;
@@ -150,18 +150,41 @@ Events windowed(const Events& events, const Step& step, const std::vector<Timest
   return results;
 }
 
-Events folded(Events events, std::optional<std::int64_t> ttl) {
+Events folded(Events events, std::optional<std::int64_t> ttl,
+              std::int64_t multiplier = kOrderSensitive) {
   std::map<std::string, Event> rows;
   for (Event& event : events) {
     Event& row = rows[event.key];
     if (ttl.has_value() && event.time >= row.time + *ttl) {
       row = {};
     }
-    event.value = combine(row.value, event.value, kOrderSensitive);
+    event.value = combine(row.value, event.value, multiplier);
     event.time = std::max(row.time, event.time);
     row = event;
   }
   return events;
+}
+
+// Requires: the events are in the order of their timestamps.
+Events silences(const Events& events, const Step& step) {
+  std::map<std::string, Event> timers;
+  Events results;
+  for (const Event& event : events) {
+    Event& timer = timers[event.key];
+    if (!timer.key.empty() && event.time >= timer.time + step.grace) {
+      results.push_back(std::exchange(timer, {}));
+    }
+    timer = {event.key, combine(timer.value, event.value, kOrderSensitive), event.time + step.size};
+  }
+  for (const auto& [key, timer] : timers) {
+    results.push_back(timer);
+  }
+  return results;
+}
+
+Events in_time_order(Events events, const Step& step) {
+  std::ranges::stable_sort(events, {}, &Event::time);
+  return step.multiplier == kOrderSensitive ? folded(events, std::nullopt) : events;
 }
 
 Events throttled(const Events& updates, const Step& step) {
@@ -243,7 +266,7 @@ Events table_joined(const Events& all) {
   Events results;
   for (const Event& event : all) {
     if (event.is_side) {
-      table[event.key] = &event.value;
+      table[event.key] = event.value == kDeleted ? nullptr : &event.value;
     } else {
       results.push_back(
           {event.key, pair_of(&event.value, table[event.key]), event.time, event.rank});
@@ -300,6 +323,13 @@ Events apply_step(const Step& step, const Events& events, const Events& side,
       return distinct_events(events, step);
     case Op::kMerge:
       return merged(events, side);
+    case Op::kTimers:
+      return silences(events, step);
+    case Op::kInTimeOrder:
+      return in_time_order(events, step);
+    case Op::kSum:
+      return folded(events, std::nullopt, 1);
+    case Op::kConnect:
     case Op::kTableJoin:
       return table_joined(merged(events, side));
     case Op::kLanes:

@@ -9,8 +9,6 @@
 
 namespace weir::test::event_time {
 
-inline constexpr std::int64_t kDeleted = -1;
-
 struct Row {
   Timestamp time = 0;
   std::string key;

@@ -17,7 +17,9 @@ constexpr std::int64_t kKeys = 12;
 
 class Generator {
  public:
-  explicit Generator(std::uint64_t seed) : rng_(seed) { scenario_.seed = seed; }
+  explicit Generator(std::uint64_t seed) : rng_(seed), variants_(seed + (1ULL << 40U)) {
+    scenario_.seed = seed;
+  }
 
   Scenario generate(Timestamp midnight) {
     scenario_.mode = pick({Mode::kReplay, Mode::kReplay, Mode::kLive, Mode::kCatchUp});
@@ -44,9 +46,12 @@ class Generator {
     return scenario_.mode != Mode::kReplay && scenario_.timing != Timing::kRising;
   }
   bool can_repartition() const { return scenario_.repartitions < kRepartitionsMax; }
+  bool follows_lanes() const {
+    return !scenario_.steps.empty() && scenario_.steps.back().op == Op::kLanes;
+  }
 
   Op pick_op() {
-    if (!scenario_.steps.empty() && scenario_.steps.back().op == Op::kLanes) {
+    if (follows_lanes()) {
       return Op::kWindow;
     }
     if (scenario_.steps.empty() && rng_.chance(1, 8)) {
@@ -60,22 +65,36 @@ class Generator {
                  Op::kOuterJoin, Op::kTableJoin, Op::kTableJoin});
   }
 
+  Op vary(Op op) {
+    constexpr std::array kOps{Op::kInTimeOrder, Op::kSum,     Op::kTimers,
+                              Op::kTimers,      Op::kConnect, Op::kConnect};
+    if (op == Op::kLanes || follows_lanes() || !variants_.chance(1, 4)) {
+      return op;
+    }
+    return kOps.at(variants_.below(must_ignore_order() ? 2 : kOps.size()));
+  }
+
   // Returns the number of steps that are left, including this one.
   std::int64_t add_step(std::int64_t left) {
-    Step step{.op = pick_op()};
+    Step step{.op = vary(pick_op())};
     choose_keys(step);
     if (step.op == Op::kLanes) {
       ++scenario_.repartitions;
       left = std::max<std::int64_t>(left, 2);
     }
-    // Withheld results reach the next operator through a repartition.
-    withholds_ = step.op == Op::kWindow || step.op == Op::kThrottle || step.op == Op::kLeftJoin ||
-                 step.op == Op::kOuterJoin;
+    const bool withholds = step.op == Op::kWindow || step.op == Op::kThrottle ||
+                           step.op == Op::kLeftJoin || step.op == Op::kOuterJoin ||
+                           step.op == Op::kTimers || step.op == Op::kInTimeOrder;
+    const bool is_keyed =
+        step.op == Op::kTimers || step.op == Op::kInTimeOrder || step.op == Op::kConnect;
+    must_rekey_ = withholds || is_keyed;
     // After lanes, a quiet task closes its windows only at its next record (docs/reference/time.md).
-    const bool closes_late = !scenario_.steps.empty() && scenario_.steps.back().op == Op::kLanes;
-    if ((withholds_ && !can_repartition()) || (closes_late && must_ignore_order())) {
+    const bool closes_late = follows_lanes();
+    if ((must_rekey_ && !can_repartition()) || (closes_late && must_ignore_order()) ||
+        (withholds && has_keyed_function_) || step.op == Op::kSum) {
       left = 1;
     }
+    has_keyed_function_ = has_keyed_function_ || is_keyed;
     step.size = rng_.between(5, 60);
     step.may_be_late = lag_ > 0 && !must_ignore_order() && rng_.chance(1, 4);
     step.grace = step.may_be_late ? rng_.between(0, std::min<std::int64_t>(lag_ - 1, 50))
@@ -83,7 +102,7 @@ class Generator {
     is_specified_ = configure(step, left == 1) && is_specified_;
     step.is_specified = is_specified_;
     is_specified_ = is_specified_ && !closes_late;
-    if (withholds_) {
+    if (withholds) {
       is_ordered_ = has_input_times_ = false;
     }
     scenario_.steps.push_back(step);
@@ -92,10 +111,11 @@ class Generator {
 
   void choose_keys(Step& step) {
     step.keys = rng_.between(2, kKeys);
-    if (withholds_ || (can_repartition() && rng_.chance(scenario_.steps.empty() ? 7 : 5, 8))) {
+    if (must_rekey_ || (can_repartition() && rng_.chance(scenario_.steps.empty() ? 7 : 5, 8))) {
       ++scenario_.repartitions;
       step.rekey =
           step.op == Op::kMerge ? Rekey::kExplicit : pick({Rekey::kImplicit, Rekey::kExplicit});
+      step.rekey = step.op == Op::kSum ? Rekey::kImplicit : step.rekey;
       if (step.rekey == Rekey::kExplicit) {
         partitions_ = static_cast<std::int32_t>(rng_.between(1, 4));
       }
@@ -103,7 +123,7 @@ class Generator {
     step.partitions = partitions_;
     if (step.has_side() && can_repartition() && rng_.chance(1, 2)) {
       ++scenario_.repartitions;
-      const bool may_fork = step.rekey != Rekey::kNone && step.op != Op::kTableJoin;
+      const bool may_fork = step.rekey != Rekey::kNone && !step.looks_up_side();
       step.side = may_fork && rng_.chance(1, 3) ? Side::kRekeyedSource : Side::kRekeyedTopic;
     }
   }
@@ -129,9 +149,29 @@ class Generator {
         return has_input_times_;
       case Op::kLanes:
         return true;
+      case Op::kTimers:
+      case Op::kInTimeOrder:
+        return configure_keyed(step);
+      case Op::kSum:
+        step.is_table = true;
+        step.pre_aggregates = step.rekey == Rekey::kImplicit;
+        return true;
+      case Op::kConnect:
+        step.loads_first = step.side == Side::kTopic && variants_.chance(1, 2);
+        return has_input_times_;
       default:
         return configure_merge_or_join(step);
     }
+  }
+
+  bool configure_keyed(Step& step) {
+    const bool is_in_order = is_ordered_ && lag_ == 0;
+    lag_ += step.grace + 2;
+    if (step.op == Op::kTimers) {
+      return is_in_order;
+    }
+    step.multiplier = is_ordered_ && !must_ignore_order() ? kOrderSensitive : 1;
+    return !step.may_be_late;
   }
 
   bool configure_merge_or_join(Step& step) {
@@ -166,6 +206,8 @@ class Generator {
       step.emission = Emission::kSuppressed;
       scenario_.has_cache = false;
     }
+    step.pre_aggregates = step.rekey == Rekey::kImplicit && step.is_aligned() &&
+                          step.multiplier != kOrderSensitive && variants_.chance(2, 3);
     const bool is_in_order = lag_ == 0;
     // A window that receives withheld results closes later by as much.
     lag_ = (has_input_times_ ? 0 : lag_) + step.size + step.grace + 2;
@@ -208,16 +250,21 @@ class Generator {
       scenario_.inputs.push_back(
           {topic, std::move(key), value, now - rng_.between(0, scenario_.disorder)});
     }
+    std::ranges::stable_partition(scenario_.inputs, [this](const Input& input) {
+      return input.topic > 0 && scenario_.steps[input.topic - 1].loads_first;
+    });
   }
 
   Rng rng_;
+  Rng variants_;  // separate, so that a seed without a variant keeps the scenario that tests name
   Scenario scenario_;
   // What is known about the output of the last step.
   std::int32_t partitions_ = 1;
   std::int64_t lag_ = 0;         // how far a timestamp can be behind those that precede it
   bool is_ordered_ = true;       // the order of its records is specified
   bool has_input_times_ = true;  // each record takes the place of the input that caused it
-  bool withholds_ = false;
+  bool must_rekey_ = false;      // it is withheld, or a keyed function may have changed its keys
+  bool has_keyed_function_ = false;
   bool is_specified_ = true;
 };
 
@@ -232,9 +279,11 @@ std::string describe_step(const Step& step) {
     text = fmt::format("{} repartition by {} keys, ",
                        name_of(step.rekey, {"", "implicit", "explicit"}), step.keys);
   }
-  text +=
-      name_of(step.op, {"window", "fold", "fold with TTL", "fold with suppress", "distinct",
-                        "merge", "inner join", "left join", "outer join", "table join", "lanes"});
+  text += name_of(step.op, {"window", "fold", "fold with TTL", "fold with suppress", "distinct",
+                            "merge", "inner join", "left join", "outer join", "table join", "lanes",
+                            "timers", "in time order", "sum", "connect"});
+  text += step.pre_aggregates ? " (pre-aggregated)" : "";
+  text += step.loads_first ? " (loaded first)" : "";
   if (step.has_side()) {
     text += name_of(step.side, {" with a topic", " with a repartitioned topic",
                                 " with the repartitioned source"});
@@ -282,6 +331,24 @@ std::string Scenario::describe() const {
 
 Scenario generate_scenario(std::uint64_t seed, Timestamp midnight) {
   return Generator(seed).generate(midnight);
+}
+
+Scenario with_tombstones(Scenario scenario) {
+  for (Input& input : scenario.inputs) {
+    if (input.topic > 0 && input.value % 4 == 0) {
+      const Step& step = scenario.steps[input.topic - 1];
+      input.value = step.op == Op::kTableJoin && step.side == Side::kTopic ? kDeleted : input.value;
+    }
+  }
+  return scenario;
+}
+
+Scenario session_scenario(const Scenario& scenario) {
+  Scenario sessions = scenario;
+  sessions.seed = ~scenario.seed;
+  sessions.steps = {{.op = Op::kLanes}};
+  std::erase_if(sessions.inputs, [](const Input& input) { return input.topic > 0; });
+  return sessions;
 }
 
 std::string new_key(std::int64_t value, std::size_t step, std::int64_t keys) {

@@ -30,6 +30,10 @@ enum class Op {
   kOuterJoin,
   kTableJoin,
   kLanes,
+  kTimers,       // a keyed function that emits a key's fold once it has been silent for `size`
+  kInTimeOrder,  // in_time_order(), and a keyed function whose results show the order
+  kSum,          // reduce() with a commutative function
+  kConnect,      // a keyed function that pairs a record with the last value of the second input
 };
 enum class Rekey { kNone, kImplicit, kExplicit };
 // The second input of a merge or join: a topic of its own, or the first step's topic again.
@@ -37,6 +41,7 @@ enum class Side { kTopic, kRekeyedTopic, kRekeyedSource };
 enum class Window { kTumbling, kHopping, kCalendar, kUnlimited, kSliding, kSession };
 enum class Emission { kOnClose, kSuppressed, kOnUpdate };
 
+inline constexpr std::int64_t kDeleted = -1;
 inline constexpr std::int64_t kDayMs = 86'400'000;
 inline constexpr std::int64_t kOrderSensitive = 31;  // a multiplier for combine()
 
@@ -58,8 +63,11 @@ struct Step {
   // Whether the manual determines the results. If not, they depend on a choice such as the order of
   // windows that close together, and runs can only be compared with each other.
   bool is_specified = true;
+  bool pre_aggregates = false;
+  bool loads_first = false;  // the second input is reference data, and is stored before the others
 
-  bool has_side() const { return op >= Op::kMerge && op <= Op::kTableJoin; }
+  bool has_side() const { return (op >= Op::kMerge && op <= Op::kTableJoin) || op == Op::kConnect; }
+  bool looks_up_side() const { return op == Op::kTableJoin || op == Op::kConnect; }
   bool has_topic() const { return has_side() && side != Side::kRekeyedSource; }
   bool is_aligned() const { return window < Window::kSliding; }
 };
@@ -67,7 +75,7 @@ struct Step {
 struct Input {
   std::size_t topic = 0;  // 0, or the number of the step that reads it as its second input
   std::string key;
-  std::int64_t value = 0;
+  std::int64_t value = 0;  // kDeleted only after with_tombstones()
   Timestamp time = 0;
 };
 
@@ -92,6 +100,10 @@ struct Scenario {
 
 // Only scenarios for which equal results are promised. The input begins shortly before `midnight`.
 Scenario generate_scenario(std::uint64_t seed, Timestamp midnight);
+// Replaces some records of the topics that are read as tables with tombstones.
+Scenario with_tombstones(Scenario scenario);
+// What session_handler() computes from topic 0 of `scenario`. It has a results topic of its own.
+Scenario session_scenario(const Scenario& scenario);
 
 // The functions of the topology.
 inline std::int64_t combine(std::int64_t earlier, std::int64_t later, std::int64_t multiplier) {

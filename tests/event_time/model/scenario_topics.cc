@@ -22,27 +22,34 @@ Status ScenarioTopics::create() {
 }
 
 Status ScenarioTopics::store(std::size_t begin, std::size_t end, Storing storing) {
+  for (std::size_t index = begin; index < end; ++index) {
+    const Input& input = scenario_.inputs[index];
+    WEIR_TRY(send(input, scenario_.partitions_of(input.topic)));
+    WEIR_TRY(storing == Storing::kOneByOne ? flush() : Status());
+  }
+  return flush();
+}
+
+Status ScenarioTopics::send(const Input& input, std::int32_t partitions) {
   if (sink_ == nullptr) {
     WEIR_TRY_ASSIGN(sink_, backend_.make_sink({}));
   }
-  for (std::size_t index = begin; index < end; ++index) {
-    const Input& input = scenario_.inputs[index];
-    if (!handles_.contains(input.topic)) {
-      WEIR_TRY_ASSIGN(const SinkTopicInfo opened,
-                      sink_->open_topic(scenario_.input_topic(input.topic)));
-      handles_[input.topic] = opened.handle;
-    }
-    std::string value;
-    Serde<std::int64_t>::write(input.value, value);
-    const RecordRef record{ByteView(input.key), ByteView(value), input.time, {}};
-    WEIR_TRY(sink_->send(handles_[input.topic],
-                         partition_for_key(input.key, scenario_.partitions_of(input.topic)),
-                         {&record, 1}));
-    if (storing == Storing::kOneByOne || index + 1 == end) {
-      WEIR_TRY(sink_->flush().status());
-    }
+  SinkTopicInfo& topic = opened_[input.topic];
+  if (topic.partitions < partitions) {
+    WEIR_TRY(topic.partitions > 0 ? flush() : Status());  // two handles keep no common order
+    WEIR_TRY_ASSIGN(topic, sink_->open_topic(scenario_.input_topic(input.topic)));
   }
-  return {};
+  std::string value;
+  Serde<std::int64_t>::write(input.value, value);
+  const RecordRef record{ByteView(input.key),
+                         input.value == kDeleted ? NullableBytes() : NullableBytes(value),
+                         input.time,
+                         {}};
+  return sink_->send(topic.handle, partition_for_key(input.key, partitions), {&record, 1});
+}
+
+Status ScenarioTopics::flush() {
+  return sink_ == nullptr ? Status() : sink_->flush().status();
 }
 
 Result<Results> ScenarioTopics::read_results() {

@@ -22,6 +22,9 @@ class ScenarioTopics {
   // Stores the inputs [begin, end). With kOneByOne, a running application sees them in this order.
   enum class Storing { kTogether, kOneByOne };
   Status store(std::size_t begin, std::size_t end, Storing storing);
+  // Places the key among `partitions`, for a topic that grows. It is stored by flush() at the latest.
+  Status send(const Input& input, std::int32_t partitions);
+  Status flush();
   // Everything that was committed so far.
   Result<Results> read_results();
 
@@ -29,7 +32,7 @@ class ScenarioTopics {
   const Scenario& scenario_;
   Backend& backend_;
   std::unique_ptr<RecordSink> sink_;
-  std::map<std::size_t, SinkTopic> handles_;
+  std::map<std::size_t, SinkTopicInfo> opened_;
 };
 
 }  // namespace weir::test::event_time

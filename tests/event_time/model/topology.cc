@@ -1,7 +1,5 @@
 #include "tests/event_time/model/topology.h"
 
-#include "tests/event_time/model/results.h"
-
 #include <weir/operators/stream_builder.h>
 #include <weir/operators/suppressed.h>
 
@@ -19,7 +17,9 @@ using Number = std::int64_t;
 using Numbers = Stream<std::string, Number>;
 using NumberTopic = Topic<std::string, Number>;
 using NumberStore = KvStore<std::string, Number>;
-using Keyed = std::pair<std::string, Number>;
+using NumberRecord = Record<std::string, Number>;
+using KeyedNumbers = Keyed<std::string, Number, Number>;
+using Pair = std::pair<std::string, Number>;
 
 struct Combine {
   Number multiplier = kOrderSensitive;
@@ -27,6 +27,33 @@ struct Combine {
     return combine(earlier, later, multiplier);
   }
 };
+
+// Some records are retried, so that other keys overtake them.
+struct FoldInLane {
+  bool has_state = true;
+  std::string key_prefix = {};
+
+  Outcome operator()(const NumberRecord& record,
+                     LaneContext<std::string, Number, Number>& lane) const {
+    if (record.value % 40 == 0 && lane.attempt().attempt == 1) {
+      return Outcome::retry({Errc::kTimedOut, "the first attempt fails"});
+    }
+    const Number value = combine(lane.state().value_or(0), record.value, kOrderSensitive);
+    lane.state() = has_state ? value : 0;
+    lane.forward({.key = key_prefix + record.key, .value = value});
+    return Outcome::ok();
+  }
+};
+
+// The other operators derive the names of several stores from their own.
+bool is_renamed(const Step& step) {
+  return step.op <= Op::kThrottle || step.op == Op::kSum || step.op == Op::kLanes;
+}
+
+std::string step_name(const Step& step, std::size_t number, const Program& program) {
+  return fmt::format("{}{}", program.has_new_names && is_renamed(step) ? "renamed" : "step",
+                     number);
+}
 
 TimeWindows time_windows(const Step& step) {
   const Grace grace{Millis(step.grace)};
@@ -47,22 +74,26 @@ TimeWindows time_windows(const Step& step) {
 // Adds one step to the builder.
 class StepBuilder {
  public:
-  StepBuilder(const Scenario& scenario, std::size_t number, StreamBuilder& builder,
-              const Numbers& source)
+  StepBuilder(const Scenario& scenario, const Program& program, std::size_t number,
+              StreamBuilder& builder, const Numbers& source)
       : scenario_(scenario),
+        program_(program),
         number_(number),
         step_(scenario.steps[number - 1]),
-        name_(NumberStore::named(fmt::format("step{}", number)).name),
+        name_(NumberStore::named(step_name(step_, number, program)).name),
         builder_(builder),
         source_(source) {}
 
-  Numbers add(const Numbers& previous) {
+  Numbers add(Numbers previous) {
+    if (program_.has_filters) {
+      previous = previous.filter([](Number /*value*/) { return true; });
+    }
     const Numbers input =
         step_.rekey == Rekey::kNone ? previous : rekey(previous, number_, step_.rekey);
     Numbers output = apply(input);
     output
         .map([number = number_](const std::string& key, Number value) {
-          return Keyed(fmt::format("{} {}", number, key), value);
+          return Pair(fmt::format("{} {}", number, key), value);
         })
         .to(NumberTopic::named(scenario_.results_topic()));
     return output;
@@ -77,6 +108,9 @@ class StepBuilder {
   }
 
   Numbers side() {
+    if (step_.loads_first) {
+      return builder_.from(side_topic(), kLoadFirst);
+    }
     const Numbers stream = step_.has_topic() ? builder_.from(side_topic()) : source_;
     return step_.side == Side::kTopic ? stream
                                       : rekey(stream, number_ + kSideSalt, Rekey::kExplicit);
@@ -88,6 +122,7 @@ class StepBuilder {
       case Op::kWindow:
         return step_.window == Window::kSession ? sessions(input) : windows(input);
       case Op::kFold:
+        return program_.has_new_types ? fold_as_double(input) : fold(input);
       case Op::kTtl:
       case Op::kThrottle:
         return fold(input);
@@ -100,6 +135,14 @@ class StepBuilder {
         return join_table(input);
       case Op::kLanes:
         return lanes(input);
+      case Op::kTimers:
+        return silences(input);
+      case Op::kInTimeOrder:
+        return in_time_order(input);
+      case Op::kSum:
+        return sum(input);
+      case Op::kConnect:
+        return connect(input);
       default:
         return join_streams(input);
     }
@@ -109,8 +152,15 @@ class StepBuilder {
     return step_.emission == Emission::kOnClose ? Emit::kOnClose : Emit::kOnUpdate;
   }
 
+  bool pre_aggregates() const { return step_.pre_aggregates && !program_.omits_pre_aggregation; }
+
   Numbers windows(const Numbers& input) const {
-    const auto windowed = input.group_by_key().windowed_by(time_windows(step_)).emit(emit());
+    return pre_aggregates() ? windows_of(input.group_by_key().pre_aggregate())
+                            : windows_of(input.group_by_key());
+  }
+  template <class Grouped>
+  Numbers windows_of(const Grouped& grouped) const {
+    const auto windowed = grouped.windowed_by(time_windows(step_)).emit(emit());
     const WindowStore<std::string, Number> store{name_};
     auto table = step_.multiplier == 0 ? windowed.count(store)
                                        : windowed.reduce(store, Combine{step_.multiplier});
@@ -118,7 +168,7 @@ class StepBuilder {
       table = table.suppress(Suppressed::until_window_closes().named(buffer_name()));
     }
     return table.to_stream().map([](const Windowed<std::string>& window, Number value) {
-      return Keyed(window_key(window.key, window.start), value);
+      return Pair(window_key(window.key, window.start), value);
     });
   }
 
@@ -132,7 +182,7 @@ class StepBuilder {
                                              : windowed.reduce(store, Combine{step_.multiplier});
     return table.to_stream().map(
         [](const SessionWindowed<std::string>& window, const std::optional<Number>& value) {
-          return Keyed(window_key(window.key, window.start, window.end), value.value_or(kDeleted));
+          return Pair(window_key(window.key, window.start, window.end), value.value_or(kDeleted));
         });
   }
 
@@ -150,6 +200,68 @@ class StepBuilder {
     return table.to_stream();
   }
   std::string buffer_name() const { return fmt::format("buffer{}", number_); }
+
+  Numbers fold_as_double(const Numbers& input) {
+    const KvStore<std::string, double> store{name_};
+    builder_.upgrade<Number>(store, [](const Number& old) { return static_cast<double>(old); });
+    return input.group_by_key()
+        .aggregate(
+            store, [] { return 0.0; },
+            [](const Number& value, double state) {
+              return static_cast<double>(Combine()(static_cast<Number>(state), value));
+            })
+        .to_stream()
+        .map_values([](double state) { return static_cast<Number>(state); });
+  }
+
+  Numbers sum(const Numbers& input) const {
+    const auto grouped = input.group_by_key();
+    const NumberStore store{name_};
+    const auto table = pre_aggregates() ? grouped.pre_aggregate().reduce(store, Combine{1})
+                                        : grouped.reduce(store, Combine{1});
+    return table.to_stream();
+  }
+
+  Numbers silences(const Numbers& input) const {
+    return input.group_by_key().process(
+        KeyedNumbers{.name = name_, .grace = Grace{Millis(step_.grace)}},
+        [size = step_.size](const NumberRecord& record, auto& context) {
+          context.state() = Combine()(context.state().value_or(0), record.value);
+          context.cancel_timers();
+          context.set_timer(record.timestamp + size);
+        },
+        [](const std::string& key, Timestamp /*time*/, auto& context) {
+          context.forward({key, context.state().value_or(kDeleted)});
+          context.state().reset();
+        });
+  }
+
+  // If the order of ties is open, the state is the key's time, and a record behind it becomes 0.
+  Numbers in_time_order(const Numbers& input) const {
+    return input.group_by_key()
+        .in_time_order(buffer_name(), Grace{Millis(step_.grace)})
+        .process(KeyedNumbers{name_}, [folds = step_.multiplier == kOrderSensitive](
+                                          const NumberRecord& record, auto& context) {
+          const Number before = context.state().value_or(0);
+          const Number fold = Combine()(before, record.value);
+          const Number checked = record.timestamp < before ? 0 : record.value;
+          context.state() = folds ? fold : record.timestamp;
+          context.forward({record.key, folds ? fold : checked});
+        });
+  }
+
+  Numbers connect(const Numbers& input) {
+    return side()
+        .group_by_key()
+        .connect(input.group_by_key())
+        .process(
+            KeyedNumbers{name_},
+            [](const NumberRecord& record, auto& context) { context.state() = record.value; },
+            [](const NumberRecord& record, auto& context) {
+              const std::optional<Number>& last = context.state();
+              context.forward({record.key, pair_of(&record.value, last ? &*last : nullptr)});
+            });
+  }
 
   Numbers join_streams(const Numbers& input) {
     const JoinWindows windows(Millis(step_.size), Millis(step_.advance), Millis(step_.grace));
@@ -174,25 +286,15 @@ class StepBuilder {
     return input.left_join(side().to_table(store), join_left, {.name = name_});
   }
 
-  // Some records are retried, so that other keys overtake them.
   Numbers lanes(const Numbers& input) const {
-    const bool has_state = step_.rekey == Rekey::kNone;
     SessionProcessorOptions options;
     options.skips_applied = true;
     return input.in_lanes(Lanes<std::string, Number, Number>{name_}, options,
-                          [has_state](const Record<std::string, Number>& record, auto& lane) {
-                            if (record.value % 40 == 0 && lane.attempt().attempt == 1) {
-                              return Outcome::retry({Errc::kTimedOut, "the first attempt fails"});
-                            }
-                            const Number value =
-                                combine(lane.state().value_or(0), record.value, kOrderSensitive);
-                            lane.state() = has_state ? value : 0;
-                            lane.forward({.key = record.key, .value = value});
-                            return Outcome::ok();
-                          });
+                          FoldInLane{.has_state = step_.rekey == Rekey::kNone});
   }
 
   const Scenario& scenario_;
+  const Program& program_;
   std::size_t number_;
   const Step& step_;
   std::string_view name_;
@@ -202,14 +304,33 @@ class StepBuilder {
 
 }  // namespace
 
-Topology build_topology(const Scenario& scenario) {
+Topology build_topology(const Scenario& scenario, const Program& program) {
   StreamBuilder builder;
   const Numbers source = builder.from(NumberTopic::named(scenario.input_topic(0)));
   Numbers stream = source;
   for (std::size_t number = 1; number <= scenario.steps.size(); ++number) {
-    stream = StepBuilder(scenario, number, builder, source).add(stream);
+    stream = StepBuilder(scenario, program, number, builder, source).add(stream);
+  }
+  if (program.has_extra_store) {
+    source.group_by_key().count(NumberStore{kExtraStore});
   }
   return std::move(builder).build();
+}
+
+std::vector<std::string> renames(const Scenario& scenario) {
+  std::vector<std::string> entries;
+  for (std::size_t number = 1; number <= scenario.steps.size(); ++number) {
+    if (const Step& step = scenario.steps[number - 1]; is_renamed(step)) {
+      entries.push_back(fmt::format("rename:{}={}", step_name(step, number, {}),
+                                    step_name(step, number, {.has_new_names = true})));
+    }
+  }
+  return entries;
+}
+
+SessionHandler session_handler() {
+  return typed_session_handler<std::string, Number, std::string, Number, Number>(
+      FoldInLane{.key_prefix = "1 "});
 }
 
 }  // namespace weir::test::event_time

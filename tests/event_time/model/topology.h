@@ -2,11 +2,30 @@
 
 #include "tests/event_time/model/scenario.h"
 
+#include <weir/operators/session.h>
 #include <weir/operators/topology.h>
+
+#include <string>
+#include <vector>
 
 namespace weir::test::event_time {
 
+// A version of a scenario's program. All versions give the same results.
+struct Program {
+  bool omits_pre_aggregation = false;
+  bool has_filters = false;      // a filter that passes everything precedes each step
+  bool has_extra_store = false;  // named kExtraStore
+  bool has_new_names = false;    // see renames()
+  bool has_new_types = false;    // the state of a fold is a double, with an upgrade function
+};
+inline constexpr const char* kExtraStore = "extra";
+
 // Each step also writes its output to the results topic, with the key "<step> <key>".
-Topology build_topology(const Scenario& scenario);
+Topology build_topology(const Scenario& scenario, const Program& program = {});
+// The entries of weir.upgrade.accept for the change to Program::has_new_names.
+std::vector<std::string> renames(const Scenario& scenario);
+
+// Writes the results of session_scenario() to output 0.
+SessionHandler session_handler();
 
 }  // namespace weir::test::event_time
