@@ -76,7 +76,9 @@ DisturbedRun::DisturbedRun(const Scenario& scenario, const Disturbances& disturb
       instances_max_(rng_.between(1, 3)) {
   settings_["processing.guarantee"] = is_exactly_once_ ? "exactly_once_v2" : "at_least_once";
   settings_["poll.ms"] = "10";
-  maybe_set("commit.interval.ms", rng_.between(0, disturbances.has_threads ? 20 : 200));
+  const std::int64_t interval_min_ms = has_op(scenario, Op::kLanes) ? 1 : 0;
+  maybe_set("commit.interval.ms",
+            rng_.between(interval_min_ms, disturbances.has_threads ? 20 : 200));
   maybe_set("buffered.records.per.partition", rng_.between(1, 50));
   maybe_set("weir.checkpoint.interval.ms", rng_.between(100, 1000));
   maybe_set("weir.repartition.ahead.max.bytes", rng_.between(1024, 4096));
@@ -340,7 +342,9 @@ Status DisturbedRun::change_program() {
     WEIR_TRY(catch_up());
     return redeploy(renames(scenario_));
   }
-  if (program_.has_extra_store || (choice == 1 && !has_lanes)) {
+  // Merged inputs without state can be split one at a time, and could then not share a store.
+  const bool can_add_store = !has_lanes && !(disturbances_.splits && has_op(scenario_, Op::kMerge));
+  if (program_.has_extra_store || (choice == 1 && can_add_store)) {
     program_.has_extra_store = !program_.has_extra_store;
     note(program_.has_extra_store ? "add a store" : "remove a store");
     WEIR_TRY(program_.has_extra_store ? Status() : catch_up());
