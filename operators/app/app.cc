@@ -303,7 +303,8 @@ Result<std::unique_ptr<DrainWatch>> App::finish_input() {
       return Error(Errc::kUnsupported,
                    fmt::format("application {} can close its windows only if one instance runs all "
                                "tasks; stop the other instances, and if they have a "
-                               "group.instance.id or were killed, wait for session.timeout.ms",
+                               "group.instance.id or were killed, let this one run for "
+                               "session.timeout.ms first",
                                id));
     }
     return {};

@@ -10,7 +10,6 @@ from servers import Servers
 from service import Service, note
 from workloads import WORKLOADS
 
-TICK_SECONDS = 0.25
 PROGRESS_SECONDS_MAX = 120
 
 
@@ -71,8 +70,8 @@ class Deployment:
     def tick(self) -> None:
         """Sends the input, and restarts what has exited, as a supervisor would."""
         while True:
-            time.sleep(TICK_SECONDS)
-            self.traffic_seconds += TICK_SECONDS * self.has_traffic
+            time.sleep(self.plan.pace)
+            self.traffic_seconds += self.plan.pace * self.has_traffic
             for workload in self.workloads.values():
                 workload.feeder.check()
                 if self.has_traffic and workload.feeder.is_idle():

@@ -17,8 +17,7 @@ class Feeder:
     def __init__(self, name: str, servers: Servers, client: str, settings: Settings) -> None:
         self.name = f"{name}-feeder"
         self.is_transactional = "transactional.id" in settings
-        settings = {"partitioner": "murmur2_random", "enable.idempotence": "true", **settings,
-                    **({"transactional.id": self.name} if self.is_transactional else {})}
+        settings = settings | ({"transactional.id": self.name} if self.is_transactional else {})
         self.sent: dict[str, dict[str, list[str]]] = collections.defaultdict(lambda: collections.defaultdict(list))
         self.flushes = 0
         with open(f"{self.name}.times", "wb") as times, open(f"{self.name}.log", "wb") as log:

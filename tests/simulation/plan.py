@@ -30,8 +30,9 @@ class Plan:
     workloads: list[str]  # pipeline, sessions, export, mirror
     pipeline: int = 0  # the number of the generated one
     producer: str = "weir"  # or librdkafka
-    settings: dict[str, Settings] = field(default_factory=dict)  # of the server, the producer and each workload
+    settings: dict[str, Settings] = field(default_factory=dict)  # of the server, the kind of producer and each workload
     events: list[Event] = field(default_factory=list)
+    pace: float = 0.25  # seconds between the producers' bursts
 
     def has_faults(self) -> bool:
         """Otherwise it only deploys applications, grows topics and idles. A static member must return."""
@@ -84,7 +85,8 @@ GROUP_CHOICES: list[Settings] = [
     {"processing.guarantee": "exactly_once_v2"}, {"session.timeout.ms": 10_000}, {"group.instance.id": "static"}]
 CHOICES: dict[str, list[Settings]] = {
     "server": SERVER_CHOICES,
-    "producer": [{"linger.ms": 50}, {"retry.backoff.ms": 500}, {"transactional.id": "feeder"}],
+    "librdkafka": [{"linger.ms": 50}, {"retry.backoff.ms": 700}, {"transactional.id": "feeder"}],
+    "weir": [{"linger.ms": 50}, {"transactional.id": "feeder"}],
     "pipeline": [*GROUP_CHOICES, {"num.stream.threads": 2}, {"commit.interval.ms": 1000}, {"num.standby.replicas": 1},
                  {"weir.checkpoint.interval.ms": 500}, {"weir.store.hot.max.bytes": 4096},
                  {"buffered.records.per.partition": 3}, {"repartition.purge.interval.ms": 1000}],
@@ -99,11 +101,12 @@ def generate(seed: int, log: str = "") -> Plan:
     log = log or drawn
     workloads = [rng.choice(["pipeline", "pipeline", "sessions"])]
     workloads += [name for name in ("pipeline", "sessions", "export", "mirror") if name not in workloads and rng.random() < 0.15]
-    producer = "weir" if log == "directory" else rng.choice(["weir", "librdkafka", "librdkafka"])
-    owners = [*workloads, *(["server"] if NODES[log] else []), *(["producer"] if producer == "librdkafka" else [])]
+    producer = "weir" if log == "directory" else rng.choice(["weir", "librdkafka"])
+    owners = [*workloads, *(["server"] if NODES[log] else []), producer]
     settings = {owner: {name: value for choice in CHOICES[owner] if rng.random() < 0.4 for name, value in choice.items()}
                 for owner in owners if owner in CHOICES and seed % 2}
-    return Plan(seed, log, workloads, seed, producer, settings, generate_events(rng, log, workloads))
+    return Plan(seed, log, workloads, seed, producer, settings, generate_events(rng, log, workloads),
+                rng.choice([0.15, 0.3, 0.45]))
 
 
 def generate_events(rng: random.Random, log: str, workloads: list[str]) -> list[Event]:

@@ -1,6 +1,7 @@
 """What runs on the log. Each workload has its own input, its instances and an oracle for its results."""
 import json
 import random
+import signal
 import subprocess
 import time
 from collections.abc import Iterable, Iterator
@@ -44,8 +45,8 @@ class Workload:
             self.servers.weir("topic", "create", topic, "--partitions", partitions, "--config", "retention.ms=-1")
         self.instances[0].start()
         time.sleep(0.3)  # in a directory, the producer must not be the holder, because it is never killed
-        settings = dict(self.plan.settings.get("producer", {}))
-        if self.plan.has_faults():  # the producer does not repeat a transaction
+        settings = dict(self.plan.settings.get(self.plan.producer, {}))
+        if self.plan.has_faults() or not self.reads_committed:  # it aborts some transactions, and repeats few
             settings.pop("transactional.id", None)
         self.feeder = Feeder(self.name, self.servers, self.plan.producer, settings)
 
@@ -54,7 +55,7 @@ class Workload:
         (topic,) = self.inputs
         keys = self.rng.sample([f"k{number}" for number in range(24)], self.rng.randint(1, 6))
         now = int(time.time() * 1000)
-        if self.feeder.is_transactional and self.reads_committed and self.rng.random() < 0.5:
+        if self.feeder.is_transactional and self.rng.random() < 0.5:
             self.feeder.send([(topic, key, -1, now) for key in keys], aborts=True)
         self.feeder.send([(topic, key, len(self.feeder.sent[topic][key]), now) for key in keys])
 
@@ -130,13 +131,13 @@ class Pipeline(Workload):
 
     def judge(self) -> Iterator[Failure]:
         finishing = self.instances[0]
+        if "group.instance.id" in self.settings and self.instances[1].starts:
+            finishing.start()
+            time.sleep(60)  # until the other member's session has expired
+            finishing.end(signal.SIGTERM)
         finishing.command = lambda name, command=finishing.command: [*command(name), "--finish"]
         finishing.start()
-        if (code := finishing.end(0)) and "group.instance.id" in self.settings:
-            time.sleep(60)  # the other static member stays in the group until its session expires
-            finishing.start()
-            code = finishing.end(0)
-        if code:
+        if code := finishing.end(0):
             raise Fatal("exit", finishing.name, f"--finish exited with {code}: {finishing.last_words()}")
         rows = self.servers.read(self.model["results"], "long")
         if verdict := self.ask("judge", "".join(f"{row['timestamp']} {row['key']} {row['value']}\n" for row in rows)):

@@ -2,6 +2,7 @@
 
 #include <weir/log/kafka_backend.h>
 #include <weir/log/shared_log.h>
+#include <weir/runtime/thread_annotations.h>
 #include <weir/weir.h>
 
 #include <fmt/core.h>
@@ -10,8 +11,10 @@
 #include <chrono>
 #include <cstdio>
 #include <memory>
+#include <span>
 #include <sstream>
 #include <utility>
+#include <vector>
 
 namespace weir::test::simulation {
 namespace {
@@ -27,15 +30,16 @@ struct Line {
 };
 
 // Threading: its callback ends before flush() returns.
-class WeirFeeder {
+class WeirClient {
  public:
-  Status open(const std::string& location, const Settings& /*settings*/) {
+  Status open(const std::string& location, const Settings& settings) {
     if (location.starts_with('/')) {
       WEIR_TRY_ASSIGN(log_, log::SharedLog::open(location));
     } else {
       WEIR_TRY_ASSIGN(log_, log::KafkaBackend::open(location));
     }
-    WEIR_TRY_ASSIGN(producer_, log::Producer::open(*log_));
+    WEIR_TRY_ASSIGN(const log::ProducerOptions options, log::ProducerOptions::parse(settings));
+    WEIR_TRY_ASSIGN(producer_, log::Producer::open(*log_, options));
     return {};
   }
 
@@ -46,11 +50,15 @@ class WeirFeeder {
           failure_ = sent.ok() ? failure_ : sent.status();
         });
   }
-
-  Status finish(const Line& /*line*/) {
+  Status flush() {
     WEIR_TRY(producer_->flush());
     return failure_;
   }
+
+  Status init() { return producer_->init_transactions(); }
+  Status begin() { return producer_->begin_transaction(); }
+  Status commit() { return producer_->commit_transaction(); }
+  Status abort() { return producer_->abort_transaction(); }
 
  private:
   Status failure_;
@@ -58,67 +66,99 @@ class WeirFeeder {
   std::unique_ptr<log::Producer> producer_;
 };
 
-class RdKafkaFeeder {
+class RdKafkaClient {
  public:
   Status open(const std::string& servers, Settings settings) {
-    settings["bootstrap.servers"] = servers;
+    settings.insert({{"bootstrap.servers", servers}, {"partitioner", "murmur2_random"}, {"enable.idempotence", "true"}});
     rd_kafka_conf_t* config = rd_kafka_conf_new();
     for (const auto& [name, value] : settings) {
       if (rd_kafka_conf_set(config, name.c_str(), value.c_str(), nullptr, 0) != RD_KAFKA_CONF_OK) {
         return Error(Errc::kInvalidConfig, "librdkafka refuses " + name);
       }
     }
-    rd_kafka_conf_set_opaque(config, this);
-    rd_kafka_conf_set_dr_msg_cb(config, [](rd_kafka_t*, const rd_kafka_message_t* sent, void* self) {
-      if (sent->err != RD_KAFKA_RESP_ERR_NO_ERROR && sent->err != RD_KAFKA_RESP_ERR__PURGE_QUEUE) {
-        static_cast<RdKafkaFeeder*>(self)->failure_ = Error(Errc::kIo, rd_kafka_err2name(sent->err));
+    rd_kafka_conf_set_opaque(config, &failure_);
+    rd_kafka_conf_set_dr_msg_cb(config, [](rd_kafka_t*, const rd_kafka_message_t* sent, void* failure) {
+      if (Status status = check(sent->err); !status.ok()) {
+        *static_cast<Status*>(failure) = std::move(status);
       }
     });
     producer_.reset(rd_kafka_new(RD_KAFKA_PRODUCER, config, nullptr, 0));
-    is_transactional_ = settings.contains("transactional.id");
-    if (is_transactional_) {
-      WEIR_TRY(check(rd_kafka_init_transactions(producer_.get(), -1)));
-      return check(rd_kafka_begin_transaction(producer_.get()));
-    }
     return {};
   }
 
   Status send(Line& line) {
-    const rd_kafka_resp_err_t code = rd_kafka_producev(
-        producer_.get(), RD_KAFKA_VTYPE_TOPIC, line.topic.c_str(), RD_KAFKA_VTYPE_KEY,
+    return check(rd_kafka_producev(producer_.get(), RD_KAFKA_VTYPE_TOPIC, line.topic.c_str(), RD_KAFKA_VTYPE_KEY,
         line.key.data(), line.key.size(), RD_KAFKA_VTYPE_VALUE, line.value.data(),
         line.value.size(), RD_KAFKA_VTYPE_TIMESTAMP, line.timestamp, RD_KAFKA_VTYPE_MSGFLAGS,
-        RD_KAFKA_MSG_F_COPY, RD_KAFKA_VTYPE_END);
-    return code == RD_KAFKA_RESP_ERR_NO_ERROR ? Status() : Error(Errc::kIo, rd_kafka_err2name(code));
+        RD_KAFKA_MSG_F_COPY, RD_KAFKA_VTYPE_END));
+  }
+  Status flush() {
+    rd_kafka_flush(producer_.get(), -1);
+    return failure_;
   }
 
-  Status finish(const Line& line) {
-    const bool aborts = line.command == "abort";
-    rd_kafka_flush(producer_.get(), aborts ? 50 : -1);
-    if (is_transactional_ && failure_.ok()) {
-      WEIR_TRY(check(aborts ? rd_kafka_abort_transaction(producer_.get(), -1)
-                            : rd_kafka_commit_transaction(producer_.get(), -1)));
-      WEIR_TRY(check(rd_kafka_begin_transaction(producer_.get())));
-    }
-    return aborts ? failure_ = Status() : failure_;
+  Status init() { return check(rd_kafka_init_transactions(producer_.get(), -1)); }
+  Status begin() { return check(rd_kafka_begin_transaction(producer_.get())); }
+  Status commit() { return check(rd_kafka_commit_transaction(producer_.get(), -1)); }
+  // Without the purge, librdkafka 2.0 waits a minute for a batch that was refused during the abort.
+  Status abort() {
+    do {
+      rd_kafka_purge(producer_.get(), RD_KAFKA_PURGE_F_QUEUE);
+    } while (rd_kafka_flush(producer_.get(), 10) != RD_KAFKA_RESP_ERR_NO_ERROR);
+    return check(rd_kafka_abort_transaction(producer_.get(), -1));
   }
 
  private:
+  static Status check(rd_kafka_resp_err_t code) {
+    return code == RD_KAFKA_RESP_ERR_NO_ERROR ? Status() : Error(Errc::kUnavailable, rd_kafka_err2name(code));
+  }
   static Status check(rd_kafka_error_t* error) {
     const std::unique_ptr<rd_kafka_error_t, decltype(&rd_kafka_error_destroy)> owned(
         error, rd_kafka_error_destroy);
-    return error == nullptr ? Status() : Error(Errc::kIo, rd_kafka_error_string(error));
+    return error == nullptr ? Status() : Error(Errc::kUnavailable, rd_kafka_error_string(error));
   }
 
   Status failure_;
-  bool is_transactional_ = false;
   std::unique_ptr<rd_kafka_t, decltype(&rd_kafka_destroy)> producer_{nullptr, rd_kafka_destroy};
 };
 
-template <class Feeder>
+template <class Client>
+Status send_all(Client& client, std::span<Line> records) {
+  for (Line& record : records) {
+    WEIR_TRY(client.send(record));
+  }
+  return {};
+}
+
+// After an abort, a transaction can fail because its sequence numbers have a gap.
+template <class Client>
+Status transact(Client& client, std::span<Line> records, bool aborts) {
+  constexpr int kAttemptsMax = 3;
+  Status done;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    WEIR_TRY(client.begin());
+    done = send_all(client, records);
+    if (aborts) {
+      Mutex mutex;
+      const MutexLock lock(mutex);
+      CondVar().wait_for(mutex, std::chrono::milliseconds(80));
+      return client.abort();
+    }
+    if (done = done.ok() ? client.commit() : done; done.ok()) {
+      break;
+    }
+    WEIR_TRY(client.abort());
+  }
+  return done;
+}
+
+template <class Client>
 Status feed_with(const std::string& log, const Settings& settings, std::istream& lines) {
-  Feeder feeder;
-  WEIR_TRY(feeder.open(log, settings));
+  Client client;
+  const bool is_transactional = settings.contains("transactional.id");
+  WEIR_TRY(client.open(log, settings));
+  WEIR_TRY(is_transactional ? client.init() : Status());
+  std::vector<Line> records;
   for (std::string text; std::getline(lines, text);) {
     Line line;
     std::istringstream(text) >> line.command >> line.topic >> line.key >> line.value >>
@@ -127,11 +167,13 @@ Status feed_with(const std::string& log, const Settings& settings, std::istream&
       Serde<std::int64_t>::write(std::stoll(std::exchange(line.value, "")), line.value);
     }
     if (!line.topic.empty()) {
-      WEIR_TRY(feeder.send(line));
+      records.push_back(std::move(line));
       continue;
     }
     const MonotonicTime began = system_clock().monotonic();
-    WEIR_TRY(feeder.finish(line));
+    WEIR_TRY(is_transactional ? transact(client, records, line.command == "abort") : send_all(client, records));
+    WEIR_TRY(is_transactional ? Status() : client.flush());
+    records.clear();
     fmt::print("{:.3f}\n", std::chrono::duration<double>(system_clock().monotonic() - began).count());
     static_cast<void>(std::fflush(stdout));
   }
@@ -142,8 +184,8 @@ Status feed_with(const std::string& log, const Settings& settings, std::istream&
 
 Status feed(const std::string& log, const std::string& client, const Settings& settings,
             std::istream& lines) {
-  return client == "librdkafka" ? feed_with<RdKafkaFeeder>(log, settings, lines)
-                                : feed_with<WeirFeeder>(log, settings, lines);
+  return client == "librdkafka" ? feed_with<RdKafkaClient>(log, settings, lines)
+                                : feed_with<WeirClient>(log, settings, lines);
 }
 
 }  // namespace weir::test::simulation

@@ -13,8 +13,8 @@ namespace weir::test::simulation {
 //
 //   string TOPIC KEY VALUE TIMESTAMP
 //   long TOPIC KEY VALUE TIMESTAMP   with the value as eight bytes
-//   flush                            waits for the records, commits them, and prints the time taken
-//   abort                            the same, but aborts them after at most 50 ms
+//   flush                            sends and commits the records, and prints the time taken
+//   abort                            the same, but aborts them after 80 ms
 //
 // It ends at the first record that is not delivered.
 Status feed(const std::string& log, const std::string& client,

@@ -46,7 +46,7 @@ bool keeps_order(const Step& step) {
 Scenario pipeline_of(std::uint64_t number) {
   for (std::uint64_t seed = number * 100;; ++seed) {
     Scenario scenario = event_time::generate_scenario(seed, kMidnight);
-    if (scenario.is_specified() && (scenario.mode != event_time::Mode::kReplay ||
+    if (scenario.is_specified() && std::ranges::none_of(scenario.steps, &Step::loads_first) && (scenario.mode != event_time::Mode::kReplay ||
                                     scenario.timing == event_time::Timing::kRising)) {
       return scenario;
     }
