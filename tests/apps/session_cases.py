@@ -296,7 +296,18 @@ def reset_applies_nothing_twice(fleet):
         assert refused.returncode == 2 and "applied twice" in refused.stderr, refused
 
 
-# Each case, and the modes in which it runs without WEIR_TEST_FULL.
+def spare_instance_leaves_at_once(fleet):
+    for name in "abcd":
+        fleet.start(name)
+    fleet.await_balance()
+    fleet.start("e")
+    fleet.wait_until(lambda: sorted(fleet.describe_group().members) == [0, 1, 1, 1, 1], "one instance has no partition")
+    (spare,) = set(fleet.processes) - set(fleet.probe().values())
+    fleet.stop(spare)
+    fleet.await_balance()
+    fleet.finish(may_repeat=True)  # the rebalances can refuse a commit
+
+
 def families_follow_a_growth(fleet):
     sessions = [f"s{n}" for n in range(48)]
 
@@ -329,7 +340,9 @@ def families_follow_a_growth(fleet):
     fleet.finish(may_repeat=True)  # the rebalances can refuse a commit
 
 
+# Each case, and the modes in which it runs without WEIR_TEST_FULL.
 CASES = {
+    spare_instance_leaves_at_once: [PROCESSOR],
     quarantine_outlasts_its_owner: [PROCESSOR, EXACT_LANES],
     closing_instance_keeps_its_partition: [EXACT_PROCESSOR, LANES],
     resumed_instance_starts_nothing: [PROCESSOR, EXACT_LANES],

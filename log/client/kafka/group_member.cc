@@ -110,7 +110,16 @@ GroupMember::~GroupMember() {
     }
     acknowledge();
   };
-  serve_while([this] { return destroy_may_crash() || rd_kafka_queue_length(queue_.get()) > 0; });
+  // A cooperative member without partitions closes without leaving, so the next rebalance would wait
+  // for its session to time out. Unsubscribing leaves as soon as a rebalance in progress has ended.
+  const bool leaves = is_cooperative_ && instance_id_.empty();
+  if (leaves) {
+    rd_kafka_unsubscribe(client_->get());
+  }
+  serve_while([&] {
+    return destroy_may_crash() || rd_kafka_queue_length(queue_.get()) > 0 ||
+           (leaves && !library_metadata().member_id.empty());
+  });
   bool must_abandon = destroy_may_crash();
 
   QueuePtr closing(rd_kafka_queue_new(client_->get()));
