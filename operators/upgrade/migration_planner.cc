@@ -266,6 +266,8 @@ Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
 Status MigrationPlanner::refuse_state(const Migration::State& state, const std::string& conflict) {
   const RecordedState& before = state.before;
   if (parts_.accepted.discarded.contains(before.name)) {
+    std::erase_if(migration_.renames,
+                  [&](const auto& rename) { return rename.from == before.name; });
     WEIR_TRY(drop_state(before, {}));
     return check_empty_start(state.after);
   }

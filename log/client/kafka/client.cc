@@ -307,7 +307,9 @@ Client::~Client() {
 
 void Client::on_error(Code code, const char* reason) {
   if (code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {
-    all_down_at_ = system_clock().monotonic();
+    const MonotonicTime now = system_clock().monotonic();
+    const bool recurs = all_down_at_.exchange(now) > now - std::chrono::seconds(2);
+    all_down_repeats_ = recurs ? all_down_repeats_ + 1 : 0;
   } else if (errc_of(code) == Errc::kUnknownTopic ||
              code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED) {
     topic_alert_ = true;
@@ -320,10 +322,12 @@ void Client::on_error(Code code, const char* reason) {
                 Deadline(std::chrono::seconds(35))};
   }
   // A healthy broker closes connections too: idle ones, and producers' in a growth. It is an outage
-  // only if the next connection fails.
+  // only if the next connection fails, or if the following ones are closed too.
+  constexpr int kRepeatsMin = 3;
   if (const ConnectionFailure failure = recent_failure();
       all_down_at_.load() >= context_->last_response() && !failure.cause.empty() &&
-      !failure.is_login && !is_closed_connection(failure.cause)) {
+      !failure.is_login &&
+      (!is_closed_connection(failure.cause) || all_down_repeats_ >= kRepeatsMin)) {
     context_->warn_of_outage(failure.cause);
   }
 }

@@ -130,6 +130,7 @@ class Client {
   rd_kafka_t* handle_ = nullptr;
   std::atomic<bool> topic_alert_{false};
   std::atomic<MonotonicTime> all_down_at_{MonotonicTime::min()};
+  std::atomic<int> all_down_repeats_{0};
   Mutex mutex_;
   ConnectionFailure failure_ WEIR_GUARDED_BY(mutex_);
   std::optional<int> lookup_socket_ WEIR_GUARDED_BY(mutex_);  // always an open descriptor

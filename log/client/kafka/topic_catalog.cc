@@ -21,6 +21,10 @@ TopicInfo topic_info_of(const rd_kafka_metadata_topic_t& topic) {
   return info;
 }
 
+bool grows_in_order(const TopicInfo& topic) {
+  return topic.description.config.contains(weir::internal::kKeyHashSetting);
+}
+
 bool is_topic_override(const rd_kafka_ConfigEntry_t* entry) {
   return rd_kafka_ConfigEntry_source(entry) == RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG;
 }
@@ -105,7 +109,7 @@ Result<TopicInfo> TopicCatalog::find(const std::string& name) {
     const auto found = cache_.find(name);
     existed = found != cache_.end();
     if (existed && !found->second.fresh.expired() &&
-        !(must_be_current && found->second.is_outdated)) {
+        !(must_be_current && (found->second.is_outdated || grows_in_order(found->second.info)))) {
       return found->second.info;
     }
   }
@@ -144,8 +148,7 @@ Result<TopicInfo> TopicCatalog::find_growable(const std::string& name) {
   {
     const MutexLock lock(mutex_);
     if (const auto found = cache_.find(name);
-        found != cache_.end() && !found->second.is_outdated &&
-        found->second.info.description.config.contains(weir::internal::kKeyHashSetting)) {
+        found != cache_.end() && !found->second.is_outdated && grows_in_order(found->second.info)) {
       found->second.fresh = Deadline(Duration::zero());
     }
   }

@@ -20,12 +20,13 @@ Error still_locked(const Error& locked, std::string_view reason) {
 }
 
 Result<std::unique_ptr<SharedLog>> hold_directory(const std::string& path,
-                                                  const SharedLogOptions& options) {
+                                                  const SharedLogOptions& options,
+                                                  HeldLog::Role role) {
   if (options.cluster.is_set()) {
     WEIR_TRY_ASSIGN(auto node, NodeLog::start(path, options));
     return std::unique_ptr<SharedLog>(std::move(node));
   }
-  WEIR_TRY_ASSIGN(auto held, HeldLog::hold(path, options, HeldLog::Role::kFirst));
+  WEIR_TRY_ASSIGN(auto held, HeldLog::hold(path, options, role));
   return std::unique_ptr<SharedLog>(std::move(held));
 }
 
@@ -61,11 +62,13 @@ Result<std::unique_ptr<SharedLog>> SharedLog::open(const std::string& path,
   WEIR_TRY(options.cluster.validate());
   const MonotonicTime deadline = system_clock().monotonic() + options.attach_timeout;
   const std::string_view must_hold = reason_to_hold(options);
+  HeldLog::Role role = HeldLog::Role::kFirst;
   for (Notifier pause;; pause.wait(0, std::chrono::milliseconds(5))) {
-    Result<std::unique_ptr<SharedLog>> held = hold_directory(path, options);
+    Result<std::unique_ptr<SharedLog>> held = hold_directory(path, options, role);
     if (held.ok()) {
       return held;
     }
+    role = HeldLog::Role::kSuccessor;  // others may be attached to the present holder
     // A node writes its bootstrap file before it opens the socket, so the socket is tried first.
     const Status served = kafka::probe_unix_socket(join_path(path, kAttachSocket));
     if (auto node = find_node(path, options.cluster.client_properties); node && must_hold.empty()) {
