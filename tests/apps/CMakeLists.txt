@@ -15,9 +15,19 @@ foreach(file IN LISTS files)
 endforeach()
 list(REMOVE_DUPLICATES tests)
 
+# These mostly wait for timeouts, so they run in virtual time (docs/internals/deployment_simulation.md).
+set(in_virtual_time follow_outage_test growth_test.Cluster hung_node_test session_order_test.Operations
+    session_order_test.Turmoil timeouts_test timers_test.ClusterNode timers_test.Connections timers_test.Replication
+    timers_test.Slow)
+list(JOIN in_virtual_time "|" in_virtual_time)
+
 foreach(test IN LISTS tests)
-  add_test(NAME apps.${test} COMMAND ${WEIR_PYTHON} -B -m unittest ${test}
+  set(launcher "")
+  if(test MATCHES "^(${in_virtual_time})")
+    set(launcher virtual_time 1)
+  endif()
+  add_test(NAME apps.${test} COMMAND ${launcher} ${WEIR_PYTHON} -B -m unittest ${test}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(apps.${test} PROPERTIES LABELS "apps;rocksdb" TIMEOUT 600
+  set_tests_properties(apps.${test} PROPERTIES LABELS "apps;rocksdb" TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "WEIR_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};WEIR_TEST_DATA=${PROJECT_SOURCE_DIR}/tests/data")
 endforeach()

@@ -1,5 +1,6 @@
 """Stores are exact after SIGKILL under both guarantees, with default settings and state larger than the record cache.
 
+One case is the run of kills in real time; tests/simulation has the other combinations, with small state.
 WEIR_TEST_SEED changes the input and the kill delays. WEIR_TEST_KEYS reduces the size for a slow build.
 """
 import collections
@@ -9,6 +10,7 @@ import random
 import signal
 import subprocess
 import time
+import unittest
 
 from support import FULL, SEED, TIMEOUT, Case, log_bytes, wait_until
 
@@ -99,6 +101,7 @@ class WordCount(KillCase):
         self.weir("produce", "input", stdin=b"\n".join(b" ".join(words[i:i + 10]) for i in range(0, len(words), 10)))
         return self.counts
 
+    @unittest.skipUnless(FULL, "needs WEIR_TEST_FULL=1")
     def test_at_least_once(self):
         self.check("at_least_once")
 
@@ -106,6 +109,7 @@ class WordCount(KillCase):
         self.check("exactly_once_v2")
 
 
+@unittest.skipUnless(FULL, "needs WEIR_TEST_FULL=1")
 class Averages(KillCase):
     program = "averages"
     store = "means"

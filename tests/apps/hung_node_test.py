@@ -4,10 +4,9 @@ import pathlib
 import signal
 import subprocess
 import time
-import unittest
 
 from nodes import Nodes
-from support import BIN, FULL, Case
+from support import BIN, Case
 
 WEIR = os.path.join(BIN, "weir")
 WORDS = [f"word{letter}" for letter in "abcdefghijklmnopqrstuvwx"]
@@ -74,6 +73,5 @@ class HungNode(Case):
     def test_the_controller_hangs(self):
         self.hang("controller", "exactly_once_v2")
 
-    @unittest.skipUnless(FULL, "WEIR_TEST_FULL is not set")
     def test_a_follower_hangs_with_default_settings(self):
         self.hang("follower", "exactly_once_v2", properties="")

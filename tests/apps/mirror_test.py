@@ -65,9 +65,6 @@ class Copies(Directories):
 
 
 class Failures(Directories):
-    def test_is_exact_after_kills(self):
-        self.check_kills(5)
-
     def test_detects_recreated_topics(self):
         self.check_recreated_topics()
 

@@ -1,4 +1,4 @@
-"""Every timer and background job fires in a real process, by the real clock and without other traffic.
+"""Every timer and background job fires in a real process, without other traffic.
 
 The tables at the end are the inventory: each row has a scenario, named after its timer, and the only settings
 that differ from the defaults. A new timer needs a row. These are covered elsewhere:
@@ -11,11 +11,10 @@ import json
 import re
 import signal
 import struct
-import unittest
 from pathlib import Path
 
 from raw_client import batch, blob, connect, string
-from support import BIN, FULL
+from support import BIN
 from timer_rigs import Cluster, Directory, Node, Server, TimerCase, UnstartedServer, read
 
 SESSION_MS = 6000  # the smallest that is allowed by default
@@ -462,7 +461,6 @@ class Programs(TimerCase):
         self.run_concurrently(Node, CLIENTS)
 
 
-@unittest.skipUnless(FULL, "the shortest retention is a minute")
 class Slow(TimerCase):
     def test_standalone(self):
         self.run_concurrently(Server, SLOW_SERVER)

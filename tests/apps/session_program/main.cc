@@ -133,7 +133,8 @@ SessionProcessorOptions processor_options(const AppOptions& app, const SessionOp
   return options;
 }
 
-Result<std::unique_ptr<Backend>> open_log(const std::string& location, const std::string& timeout_ms) {
+Result<std::unique_ptr<Backend>> open_log(const std::string& location,
+                                          const std::string& timeout_ms) {
   std::unique_ptr<Backend> log;
   if (location.starts_with('/')) {
     WEIR_TRY_ASSIGN(log, log::SharedLog::open(location));
