@@ -1,4 +1,5 @@
 """What the first process of a run in virtual time can do beyond system calls. Times are in seconds."""
+
 import ctypes
 import os
 from pathlib import Path
@@ -40,4 +41,6 @@ def fill(folder: Path | None) -> None:
 def await_message(api_key: int, is_response: bool, seconds: float) -> tuple[int, int] | None:
     """Returns the pids of the client and the server while such a Kafka message is on its way."""
     pids = (ctypes.c_int * 2)()
-    return (pids[0], pids[1]) if _library.virtual_time_await(api_key, is_response, _nanoseconds(seconds), pids) else None
+    return (
+        (pids[0], pids[1]) if _library.virtual_time_await(api_key, is_response, _nanoseconds(seconds), pids) else None
+    )

@@ -1,4 +1,5 @@
 """The processes of one run, its traffic, and the threads that drive them."""
+
 import signal
 import threading
 import time
@@ -18,8 +19,13 @@ class Deployment:
         self.plan, self.failures = plan, failures
         self.servers = Servers(plan)
         self.workloads = {name: WORKLOADS[name](plan, self.servers) for name in plan.workloads}
-        self.services = {service.name: service for service in [
-            *self.servers.nodes, *(instance for workload in self.workloads.values() for instance in workload.instances)]}
+        self.services = {
+            service.name: service
+            for service in [
+                *self.servers.nodes,
+                *(instance for workload in self.workloads.values() for instance in workload.instances),
+            ]
+        }
         self.fatal: BaseException | None = None
         self.has_traffic = False
         self.is_disk_full = False
@@ -33,6 +39,7 @@ class Deployment:
 
     def in_background(self, function: Callable[[], None]) -> threading.Thread:
         """An exception of the function ends the run."""
+
         def run() -> None:
             try:
                 function()
@@ -57,7 +64,15 @@ class Deployment:
             pause = min(1.5 * pause, 10)
 
     def describe(self) -> str:
-        commands = [["status"], *(["group", "describe", group] for one in self.workloads.values() for group in one.groups)]
+        commands = [
+            ["status"],
+            *(
+                ["group", "describe", group, *more]
+                for one in self.workloads.values()
+                for group in one.groups
+                for more in ([], ["--members"])
+            ),
+        ]
         return "".join(self.servers.run(*command).stdout for command in commands)
 
     def start(self) -> None:

@@ -1,4 +1,5 @@
 """Carries out the events of a plan."""
+
 import dataclasses
 import signal
 import threading
@@ -129,7 +130,9 @@ class Events:
             counts[topic] *= 2
             note(f"grow {topic} to {counts[topic]}")
             for _ in range(GROWTH_ATTEMPTS_MAX if self.deployment.plan.has_faults() else 1):
-                done = self.deployment.servers.run("topic", "grow", topic, "--partitions", counts[topic], "--key-hash", "murmur2")
+                done = self.deployment.servers.run(
+                    "topic", "grow", topic, "--partitions", counts[topic], "--key-hash", "murmur2"
+                )
                 note(f"the growth of {topic} exits with {done.returncode} {done.stderr.strip()}")
                 if done.returncode == 0:
                     break

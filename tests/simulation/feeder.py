@@ -1,4 +1,5 @@
 """The producer of a workload."""
+
 import collections
 import contextlib
 import subprocess
@@ -23,7 +24,11 @@ class Feeder:
         with open(f"{self.name}.times", "wb") as times, open(f"{self.name}.log", "wb") as log:
             self.process = subprocess.Popen(
                 [PROGRAM, "feed", servers.location, client, *(f"{name}={value}" for name, value in settings.items())],
-                stdin=subprocess.PIPE, stdout=times, stderr=log, bufsize=0)
+                stdin=subprocess.PIPE,
+                stdout=times,
+                stderr=log,
+                bufsize=0,
+            )
 
     def send(self, records: list[tuple[str, str, int, int]], form: str = "string", aborts: bool = False) -> None:
         """The records are (topic, key, value, timestamp). The producer awaits them before it sends more."""

@@ -1,4 +1,5 @@
 """Compares the values of each key, and their order."""
+
 import collections
 from collections.abc import Iterable, Iterator
 from typing import Any

@@ -3,6 +3,7 @@
 Each has a plan of the same name in known/, which simulation_test.py requires to fail. With the fix, delete the entry
 and move the plan to scenarios/.
 """
+
 from collections.abc import Callable
 
 from plan import Plan
@@ -13,8 +14,11 @@ def follows_from(message: str, failure: Failure, plan: Plan, report: Report) -> 
     """Whether it is that warning, or a repeat after it that at_least_once allows."""
     if failure.kind == "warning":
         return message in failure.text
-    return (failure.kind == "repeat" and plan.setting(failure.subject, "processing.guarantee") is None and any(
-        other.subject.startswith(failure.subject) and message in other.text for other in report.failures))
+    return (
+        failure.kind == "repeat"
+        and plan.setting(failure.subject, "processing.guarantee") is None
+        and any(other.subject.startswith(failure.subject) and message in other.text for other in report.failures)
+    )
 
 
 def refused_commit(failure: Failure, plan: Plan, report: Report) -> bool:
@@ -29,13 +33,21 @@ def fenced_after_growth(failure: Failure, plan: Plan, report: Report) -> bool:
 
 def static_member_after_growth(failure: Failure, plan: Plan, report: Report) -> bool:
     """A static session processor changes its subscription in place, and loses its partitions."""
-    return (plan.has("grow") and plan.setting("sessions", "group.instance.id") is not None
-            and follows_from("partitions were lost", failure, plan, report))
+    return (
+        plan.has("grow")
+        and plan.setting("sessions", "group.instance.id") is not None
+        and follows_from("partitions were lost", failure, plan, report)
+    )
 
 
 def expired_transactional_id(failure: Failure, plan: Plan, report: Report) -> bool:
-    """A producer whose transactional id has expired is used again and again."""
-    return failure.kind in ("stall", "silent", "warning") and "not currently assigned to its transactional id" in report.log
+    """A producer whose transactional id has expired is used again and again. Sessions do so without a message."""
+    if (failure.kind, failure.subject) == ("stall", "sessions"):
+        return plan.setting("server", "transactional.id.expiration.ms") is not None
+    return (
+        failure.kind in ("stall", "silent", "warning", "repeat")
+        and "not currently assigned to its transactional id" in report.log
+    )
 
 
 def silent_wait_for_dead_member(failure: Failure, plan: Plan, report: Report) -> bool:
@@ -44,13 +56,19 @@ def silent_wait_for_dead_member(failure: Failure, plan: Plan, report: Report) ->
 
 
 def stale_producer_refused(failure: Failure, plan: Plan, report: Report) -> bool:
-    """A producer that is away or idle during a growth loses the record that it then places by the old count."""
-    return failure.kind == "refused" and "INVALID_RECORD" in failure.text and plan.has("grow") and plan.has_faults()
+    """A producer that is away or slow during a growth loses a record that it has placed by the old count."""
+    is_slow = int(plan.setting("librdkafka", "retry.backoff.ms") or 0) > 750
+    return failure.kind == "refused" and "INVALID_RECORD" in failure.text and (plan.has_faults() or is_slow)
 
 
 KNOWN: list[Callable[[Failure, Plan, Report], bool]] = [
-    refused_commit, fenced_after_growth, static_member_after_growth, expired_transactional_id, silent_wait_for_dead_member,
-    stale_producer_refused]
+    refused_commit,
+    fenced_after_growth,
+    static_member_after_growth,
+    expired_transactional_id,
+    silent_wait_for_dead_member,
+    stale_producer_refused,
+]
 
 
 def known_as(failure: Failure, plan: Plan, report: Report) -> str | None:

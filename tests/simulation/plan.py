@@ -1,4 +1,5 @@
 """A scenario as plain data: the log, what runs on it, the settings and the events. A seed generates one."""
+
 import dataclasses
 import json
 import random
@@ -6,8 +7,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 Settings = dict[str, str | int]
-API_KEYS = {"Produce": 0, "Fetch": 1, "OffsetCommit": 8, "JoinGroup": 11, "SyncGroup": 14, "InitProducerId": 22,
-            "AddPartitionsToTxn": 24, "EndTxn": 26, "TxnOffsetCommit": 28}
+API_KEYS = {
+    "Produce": 0,
+    "Fetch": 1,
+    "OffsetCommit": 8,
+    "JoinGroup": 11,
+    "SyncGroup": 14,
+    "InitProducerId": 22,
+    "AddPartitionsToTxn": 24,
+    "EndTxn": 26,
+    "TxnOffsetCommit": 28,
+}
 NODES = {"directory": 0, "server": 1, "cluster": 3}
 FAULTS = ("kill", "pause", "cut", "reset", "fill", "days")
 
@@ -15,6 +25,7 @@ FAULTS = ("kill", "pause", "cut", "reset", "fill", "days")
 @dataclass(frozen=True)
 class Event:
     """Events overlap. One is omitted if its target is not in the state for it, so any can be removed from a plan."""
+
     after: float  # seconds since the previous event began
     action: str  # a method of events.Events
     target: str = ""  # a process such as pipeline-2 or node-1, the `client` or `server` of the trigger, or a workload
@@ -36,9 +47,12 @@ class Plan:
 
     def has_faults(self) -> bool:
         """Otherwise it only deploys applications, grows topics and idles. A static member must return."""
-        return any(event.action in FAULTS or event.target.startswith("node")
-                   or (event.action == "stop" and self.setting(event.target.split("-")[0], "group.instance.id"))
-                   for event in self.events)
+        return any(
+            event.action in FAULTS
+            or event.target.startswith("node")
+            or (event.action == "stop" and self.setting(event.target.split("-")[0], "group.instance.id"))
+            for event in self.events
+        )
 
     def has(self, action: str) -> bool:
         return any(event.action == action for event in self.events)
@@ -49,8 +63,10 @@ class Plan:
     def to_json(self) -> str:
         """With each event on one line."""
         head = {name: value for name, value in vars(self).items() if name != "events"}
-        events = (json.dumps({name: value for name, value in vars(event).items() if value or name == "after"})
-                  for event in self.events)
+        events = (
+            json.dumps({name: value for name, value in vars(event).items() if value or name == "after"})
+            for event in self.events
+        )
         return json.dumps(head)[:-1] + ', "events": [\n  ' + ",\n  ".join(events) + "]}\n"
 
     @staticmethod
@@ -61,13 +77,16 @@ class Plan:
     def simpler(self) -> Iterator["Plan"]:
         """Plans that lack one thing of this one."""
         for name in self.workloads if len(self.workloads) > 1 else []:
-            yield dataclasses.replace(self, workloads=[other for other in self.workloads if other != name],
-                                      settings={owner: given for owner, given in self.settings.items() if owner != name},
-                                      events=[event for event in self.events if not event.target.startswith(name)])
+            yield dataclasses.replace(
+                self,
+                workloads=[other for other in self.workloads if other != name],
+                settings={owner: given for owner, given in self.settings.items() if owner != name},
+                events=[event for event in self.events if not event.target.startswith(name)],
+            )
         if self.log == "cluster":
             yield dataclasses.replace(self, log="server")
         for index in reversed(range(len(self.events))):
-            yield dataclasses.replace(self, events=self.events[:index] + self.events[index + 1:])
+            yield dataclasses.replace(self, events=self.events[:index] + self.events[index + 1 :])
         for owner, given in self.settings.items():
             for name in given:
                 rest = {other: value for other, value in given.items() if other != name}
@@ -82,14 +101,24 @@ SERVER_CHOICES: list[Settings] = [
     {"connections.max.idle.ms": 15_000},
 ]
 GROUP_CHOICES: list[Settings] = [
-    {"processing.guarantee": "exactly_once_v2"}, {"session.timeout.ms": 10_000}, {"group.instance.id": "static"}]
+    {"processing.guarantee": "exactly_once_v2"},
+    {"session.timeout.ms": 10_000},
+    {"group.instance.id": "static"},
+]
 CHOICES: dict[str, list[Settings]] = {
     "server": SERVER_CHOICES,
     "librdkafka": [{"linger.ms": 50}, {"retry.backoff.ms": 700}, {"transactional.id": "feeder"}],
     "weir": [{"linger.ms": 50}, {"transactional.id": "feeder"}],
-    "pipeline": [*GROUP_CHOICES, {"num.stream.threads": 2}, {"commit.interval.ms": 1000}, {"num.standby.replicas": 1},
-                 {"weir.checkpoint.interval.ms": 500}, {"weir.store.hot.max.bytes": 4096},
-                 {"buffered.records.per.partition": 3}, {"repartition.purge.interval.ms": 1000}],
+    "pipeline": [
+        *GROUP_CHOICES,
+        {"num.stream.threads": 2},
+        {"commit.interval.ms": 1000},
+        {"num.standby.replicas": 1},
+        {"weir.checkpoint.interval.ms": 500},
+        {"weir.store.hot.max.bytes": 4096},
+        {"buffered.records.per.partition": 3},
+        {"repartition.purge.interval.ms": 1000},
+    ],
     "sessions": [*GROUP_CHOICES, {"kind": "lanes"}, {"session.commit.interval.ms": 100}],
 }
 
@@ -100,13 +129,26 @@ def generate(seed: int, log: str = "") -> Plan:
     drawn = rng.choices(list(NODES), (45, 45, 10))[0]
     log = log or drawn
     workloads = [rng.choice(["pipeline", "pipeline", "sessions"])]
-    workloads += [name for name in ("pipeline", "sessions", "export", "mirror") if name not in workloads and rng.random() < 0.15]
+    workloads += [
+        name for name in ("pipeline", "sessions", "export", "mirror") if name not in workloads and rng.random() < 0.15
+    ]
     producer = "weir" if log == "directory" else rng.choice(["weir", "librdkafka"])
     owners = [*workloads, *(["server"] if NODES[log] else []), producer]
-    settings = {owner: {name: value for choice in CHOICES[owner] if rng.random() < 0.4 for name, value in choice.items()}
-                for owner in owners if owner in CHOICES and seed % 2}
-    return Plan(seed, log, workloads, seed, producer, settings, generate_events(rng, log, workloads),
-                rng.choice([0.15, 0.3, 0.45]))
+    settings = {
+        owner: {name: value for choice in CHOICES[owner] if rng.random() < 0.4 for name, value in choice.items()}
+        for owner in owners
+        if owner in CHOICES and seed % 2
+    }
+    return Plan(
+        seed,
+        log,
+        workloads,
+        seed,
+        producer,
+        settings,
+        generate_events(rng, log, workloads),
+        rng.choice([0.15, 0.3, 0.45]),
+    )
 
 
 def generate_events(rng: random.Random, log: str, workloads: list[str]) -> list[Event]:
@@ -119,10 +161,14 @@ def generate_events(rng: random.Random, log: str, workloads: list[str]) -> list[
         after, workload = round(rng.uniform(0, 3), 2), rng.choice(workloads)
         instance = f"{workload}-{rng.randint(1, 2) if workload in ('pipeline', 'sessions') else 1}"
         seconds = round(rng.choice([0.5, 3, 15, 15 if rng.random() < 0.7 else 60]) * rng.random(), 2)
-        match action := rng.choice(["deploy", "deploy", "restart", "grow", "grow", *chosen * 3, *["idle"] * (rng.random() < 0.3)]):
+        match action := rng.choice(
+            ["deploy", "deploy", "restart", "grow", "grow", *chosen * 3, *["idle"] * (rng.random() < 0.3)]
+        ):
             case "deploy":
-                events += [Event(after, "start", f"{workload}-2"), Event(round(rng.uniform(2, 6), 2), "stop", instance)][
-                    :rng.randint(1, 2)]
+                events += [
+                    Event(after, "start", f"{workload}-2"),
+                    Event(round(rng.uniform(2, 6), 2), "stop", instance),
+                ][: rng.randint(1, 2)]
             case "restart":
                 events.append(Event(after, action, instance, min(seconds, 3)))
             case "restart node":

@@ -1,4 +1,5 @@
 """What a run has found."""
+
 from dataclasses import dataclass, field
 
 

@@ -1,4 +1,5 @@
 """Runs plan.json of the current folder, judges it as a user would, and writes report.json. Needs virtual time."""
+
 import dataclasses
 import json
 import os
@@ -26,11 +27,18 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
     while True:
         time.sleep(SAMPLE_SECONDS)
         with deployment.has_no_commands:
-            samples.append({(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets() if row["lag"]})
+            samples.append(
+                {(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets() if row["lag"]}
+            )
             stalled = len(samples) >= STALLED_SAMPLES and set.intersection(*samples[-STALLED_SAMPLES:])
-            if stalled and deployment.servers.run("status").returncode == 0 and stalled & {
-                    (row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets()}:
-                deployment.fail("silent", workload.name, f"{min(stalled)} has not moved, and weir status has no finding")
+            if (
+                stalled
+                and deployment.servers.run("status", *workload.status_options()).returncode == 0
+                and stalled & {(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets()}
+            ):
+                deployment.fail(
+                    "silent", workload.name, f"{min(stalled)} has not moved, and weir status has no finding"
+                )
                 return
 
 
@@ -44,7 +52,11 @@ def check_calm(deployment: Deployment) -> None:
     for name in deployment.services:
         path = Path(f"{name}.log")
         lines = path.read_text(encoding="utf-8", errors="replace").splitlines() if path.exists() else []
-        warnings = (line for line in lines if re.match(r"WARN |ERROR |(weir: )?warning", line) and not any(text in line for text in allowed))
+        warnings = (
+            line
+            for line in lines
+            if re.match(r"WARN |ERROR |(weir: )?warning", line) and not any(text in line for text in allowed)
+        )
         for line in {re.sub(r"\d+", "", line)[:200]: line for line in warnings}.values():
             deployment.fail("warning", name, line)
     for workload in deployment.workloads.values():

@@ -1,4 +1,5 @@
 """The log of a deployment: a directory, one server or three nodes; and the `weir` tool on it."""
+
 import json
 import os
 import subprocess
@@ -22,13 +23,27 @@ class Servers:
         self.location = ",".join(f"127.0.0.1:{9090 + number}" for number in numbers) or str(Path("data").resolve())
         self.options = ["--bootstrap-server" if self.nodes else "--data", self.location]
         Path("server.properties").write_text(
-            "".join(f"{name}={value}\n" for name, value in plan.settings.get("server", {}).items()), encoding="utf-8")
+            "".join(f"{name}={value}\n" for name, value in plan.settings.get("server", {}).items()), encoding="utf-8"
+        )
 
     def node(self, number: int, is_replicated: bool) -> Service:
         folder = Path(f"node-{number}")
         cluster = ["--cluster-id", "test", "--node-id", number, "--voters", self.voters] if is_replicated else []
-        return Service(folder.name, lambda _: [BIN / "weir", "serve", "--config", "server.properties", "--data", folder,
-                                               "--listen", f"127.0.0.1:{9090 + number}", *cluster], folder)
+        return Service(
+            folder.name,
+            lambda _: [
+                BIN / "weir",
+                "serve",
+                "--config",
+                "server.properties",
+                "--data",
+                folder,
+                "--listen",
+                f"127.0.0.1:{9090 + number}",
+                *cluster,
+            ],
+            folder,
+        )
 
     def start(self) -> None:
         for node in self.nodes:
@@ -39,8 +54,14 @@ class Servers:
 
     def run(self, *arguments: object) -> subprocess.CompletedProcess[str]:
         try:
-            return subprocess.run([BIN / "weir", *self.options, *map(str, arguments)], stdin=subprocess.DEVNULL,
-                                  capture_output=True, text=True, timeout=COMMAND_SECONDS_MAX, check=False)
+            return subprocess.run(
+                [BIN / "weir", *self.options, *map(str, arguments)],
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                timeout=COMMAND_SECONDS_MAX,
+                check=False,
+            )
         except subprocess.TimeoutExpired:
             raise Fatal("command", "weir", f"{arguments} still runs after {COMMAND_SECONDS_MAX} s") from None
 
@@ -57,7 +78,17 @@ class Servers:
 
     def read(self, topic: str, value_format: str = "string") -> list[dict[str, Any]]:
         """The committed records."""
-        text = self.weir("consume", topic, "--isolation-level", "read_committed", "--print-timestamp", "--print-key",
-                         "--value-format", value_format)
-        return [dict(zip(("timestamp", "key", "value"), line.removeprefix("CreateTime:").split("\t"), strict=True))
-                for line in text.splitlines()]
+        text = self.weir(
+            "consume",
+            topic,
+            "--isolation-level",
+            "read_committed",
+            "--print-timestamp",
+            "--print-key",
+            "--value-format",
+            value_format,
+        )
+        return [
+            dict(zip(("timestamp", "key", "value"), line.removeprefix("CreateTime:").split("\t"), strict=True))
+            for line in text.splitlines()
+        ]

@@ -1,4 +1,5 @@
 """A long-running process of a deployment, which can be started again."""
+
 import signal
 import subprocess
 import time
@@ -32,8 +33,12 @@ class Service:
     def start(self) -> None:
         self.starts += 1
         with open(f"{self.name}.log", "ab") as output:
-            self.process = subprocess.Popen([str(word) for word in self.command(self.incarnation)],
-                                            stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+            self.process = subprocess.Popen(
+                [str(word) for word in self.command(self.incarnation)],
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+            )
 
     def end(self, number: int) -> int:
         """Returns the exit code."""
@@ -43,7 +48,9 @@ class Service:
         try:
             return process.wait(STOP_SECONDS_MAX)
         except subprocess.TimeoutExpired:
-            raise Fatal("stop", self.name, f"it still runs {STOP_SECONDS_MAX} s after {signal.Signals(number).name}") from None
+            raise Fatal(
+                "stop", self.name, f"it still runs {STOP_SECONDS_MAX} s after {signal.Signals(number).name}"
+            ) from None
 
     def last_words(self) -> str:
         return "\n".join(Path(f"{self.name}.log").read_text(encoding="utf-8", errors="replace").splitlines()[-3:])

@@ -1,4 +1,5 @@
 """Runs whole deployments in virtual time, and prints one line for each seed, with a hash of its trace."""
+
 import argparse
 import concurrent.futures
 import dataclasses
@@ -37,13 +38,22 @@ class Outcome:
         return [failure for failure in self.report.failures if not known_as(failure, self.plan, self.report)]
 
     def line(self) -> str:
-        verdict = ("FAILED: " + ", ".join(dict.fromkeys(f"{one.kind} ({one.subject})" for one in self.unknown())) if self.unknown()
-                   else "expected: " + ", ".join(self.known()) if self.known() else "ok")
-        return (f"seed {self.plan.seed:<5} trace {self.report.trace} {self.report.switches:>8} switches  "
-                f"{self.plan.log:<9} {'+'.join(self.plan.workloads):<17} {verdict}")
+        verdict = (
+            "FAILED: " + ", ".join(dict.fromkeys(f"{one.kind} ({one.subject})" for one in self.unknown()))
+            if self.unknown()
+            else "expected: " + ", ".join(self.known())
+            if self.known()
+            else "ok"
+        )
+        return (
+            f"seed {self.plan.seed:<5} trace {self.report.trace} {self.report.switches:>8} switches  "
+            f"{self.plan.log:<9} {'+'.join(self.plan.workloads):<17} {verdict}"
+        )
 
     def details(self) -> str:
-        return "".join(f"  {one.kind} ({one.subject}): {one.text.strip()}\n" for one in self.unknown() or self.report.failures)
+        return "".join(
+            f"  {one.kind} ({one.subject}): {one.text.strip()}\n" for one in self.unknown() or self.report.failures
+        )
 
 
 def simulate(plan: Plan, core: int | None = None) -> Outcome:
@@ -51,11 +61,24 @@ def simulate(plan: Plan, core: int | None = None) -> Outcome:
     scratch = "/dev/shm" if os.access("/dev/shm", os.W_OK) and free_bytes("/dev/shm") > 4 << 30 else None
     with tempfile.TemporaryDirectory(prefix="weir-simulation-", dir=scratch) as folder:
         Path(folder, "plan.json").write_text(plan.to_json(), encoding="utf-8")
-        variables = {"WEIR_BIN_DIR": str(BIN), "WEIR_TEST_DATA": "", "PYTHONHASHSEED": "0", "TMPDIR": folder,
-                     "PYTHONPATH": str(HERE.parent / "apps"), "LC_ALL": "C.UTF-8"}
+        variables = {
+            "WEIR_BIN_DIR": str(BIN),
+            "WEIR_TEST_DATA": "",
+            "PYTHONHASHSEED": "0",
+            "TMPDIR": folder,
+            "PYTHONPATH": str(HERE.parent / "apps"),
+            "LC_ALL": "C.UTF-8",
+        }
         pinned = [] if core is None else ["taskset", "-c", str(core)]
-        done = subprocess.run([*pinned, BIN / "virtual_time", str(plan.seed), sys.executable, "-B", "-S", HERE / "run.py"],
-                              cwd=folder, env=variables, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [*pinned, BIN / "virtual_time", str(plan.seed), sys.executable, "-B", "-S", HERE / "run.py"],
+            cwd=folder,
+            env=variables,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if done.returncode == UNSUPPORTED:
             raise Unsupported(done.stderr.strip())
         if done.returncode != 0:
@@ -93,14 +116,22 @@ def simulate_all(plans: Iterable[Plan], jobs: int) -> Iterator[Outcome]:
 
 def reduce(outcome: Outcome) -> Outcome:
     """Removes workloads, events and settings while some schedule still gives the same failure."""
+
     def signature(one: Outcome, failure: Failure) -> tuple[str, str, str | None]:
         return failure.kind, failure.subject.split("-")[0], known_as(failure, one.plan, one.report)
 
     wanted = signature(outcome, (outcome.unknown() or outcome.report.failures)[0])
     kept = 0  # candidates that were tried and are needed
     while kept < len(candidates := list(outcome.plan.simpler())):
-        plans = (dataclasses.replace(candidates[kept], seed=outcome.plan.seed + step) for step in range(SCHEDULES_PER_REDUCTION))
-        failing = (one for one in map(simulate, plans) if any(signature(one, failure) == wanted for failure in one.report.failures))
+        plans = (
+            dataclasses.replace(candidates[kept], seed=outcome.plan.seed + step)
+            for step in range(SCHEDULES_PER_REDUCTION)
+        )
+        failing = (
+            one
+            for one in map(simulate, plans)
+            if any(signature(one, failure) == wanted for failure in one.report.failures)
+        )
         if simpler := next(failing, None):
             outcome = simpler
         else:
@@ -116,14 +147,31 @@ def seed_range(text: str) -> range:
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/simulate", description=__doc__, epilog=(
-        "Exits with 1 if a run has a failure that is not a known fault. See docs/internals/deployment_simulation.md."))
-    parser.add_argument("--seeds", type=seed_range, metavar="FIRST[-LAST]", help="with --scenario, these choose the schedules")
+    parser = argparse.ArgumentParser(
+        prog="scripts/simulate",
+        description=__doc__,
+        epilog=(
+            "Exits with 1 if a run has a failure that is not a known fault. See docs/internals/deployment_simulation.md."
+        ),
+    )
+    parser.add_argument(
+        "--seeds", type=seed_range, metavar="FIRST[-LAST]", help="with --scenario, these choose the schedules"
+    )
     parser.add_argument("--scenario", type=Path, metavar="FILE", help="run this plan instead of generated ones")
     parser.add_argument("--log", choices=NODES, help="generate the plans for this kind of log")
-    parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), metavar="N", help="runs at a time (default: one for each core)")
-    parser.add_argument("--reduce", type=Path, metavar="FOLDER", help="reduce each failure, and write its plan to FOLDER/SEED.json")
-    parser.add_argument("--verbose", action="store_true", help="also print each plan and the merged log of its processes")
+    parser.add_argument(
+        "--jobs",
+        type=int,
+        default=len(os.sched_getaffinity(0)),
+        metavar="N",
+        help="runs at a time (default: one for each core)",
+    )
+    parser.add_argument(
+        "--reduce", type=Path, metavar="FOLDER", help="reduce each failure, and write its plan to FOLDER/SEED.json"
+    )
+    parser.add_argument(
+        "--verbose", action="store_true", help="also print each plan and the merged log of its processes"
+    )
     arguments = parser.parse_args()
     if not (arguments.seeds or arguments.scenario) or arguments.jobs < 1:
         parser.error("give --seeds or --scenario, and at least one job")
@@ -136,8 +184,10 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     arguments = parse_arguments()
-    plans = (dataclasses.replace(arguments.plan, seed=seed) if arguments.plan else generate(seed, arguments.log)
-             for seed in arguments.seeds or [arguments.plan.seed])
+    plans = (
+        dataclasses.replace(arguments.plan, seed=seed) if arguments.plan else generate(seed, arguments.log)
+        for seed in arguments.seeds or [arguments.plan.seed]
+    )
     failed = 0
     for outcome in simulate_all(plans, arguments.jobs):
         if arguments.verbose:

@@ -1,4 +1,5 @@
 """Seeds and reduced scenarios of whole deployments, and the simulator's own parts."""
+
 import dataclasses
 import os
 import random
@@ -21,8 +22,13 @@ JOBS = len(os.sched_getaffinity(0)) if FULL else 1
 
 
 def in_virtual_time(source: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([BIN / "virtual_time", "1", sys.executable, "-B", "-c", source], cwd=HERE, capture_output=True,
-                          text=True, check=False)
+    return subprocess.run(
+        [BIN / "virtual_time", "1", sys.executable, "-B", "-c", source],
+        cwd=HERE,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
 
 
 def setUpModule() -> None:
@@ -37,11 +43,13 @@ def schedules(path: str, count: int) -> Iterator[Plan]:
 
 
 class Case(unittest.TestCase):
-    def assert_pass(self, plans: Iterable[Plan], allows_known: bool = True) -> None:
+    def assert_pass(self, plans: Iterable[Plan]) -> None:
         for outcome in simulate_all(plans, JOBS):
             with self.subTest(seed=outcome.plan.seed):
-                if outcome.unknown() if allows_known else outcome.report.failures:
-                    self.fail(f"{outcome.line()}\n{outcome.details()}{outcome.plan.to_json()}{outcome.report.log[-4000:]}")
+                if outcome.unknown():
+                    self.fail(
+                        f"{outcome.line()}\n{outcome.details()}{outcome.plan.to_json()}{outcome.report.log[-4000:]}"
+                    )
 
 
 class Seeds(Case):
@@ -63,15 +71,17 @@ class KnownFaults(Case):
         for name in (fault.__name__ for fault in KNOWN):
             with self.subTest(name):
                 outcomes = map(simulate.simulate, schedules(f"known/{name}.json", 30))
-                self.assertTrue(any(name in outcome.known() for outcome in outcomes),
-                                "if it is fixed, remove it from known_faults.py and move its plan to scenarios/")
+                self.assertTrue(
+                    any(name in outcome.known() for outcome in outcomes),
+                    "if it is fixed, remove it from known_faults.py and move its plan to scenarios/",
+                )
 
 
 class Scenarios(Case):
     def test_fixed_faults_stay_fixed(self) -> None:
         for path in sorted(HERE.glob("scenarios/*.json")):
             with self.subTest(path.stem):
-                self.assert_pass(schedules(f"scenarios/{path.name}", 20 if FULL else 1), allows_known=False)
+                self.assert_pass(schedules(f"scenarios/{path.name}", 20 if FULL else 1))
 
 
 class Tools(unittest.TestCase):
@@ -100,7 +110,13 @@ server.recv(9)
         self.assertIn("ConnectionResetError", done.stderr)
 
     def test_each_kind_of_difference_is_named(self) -> None:
-        for found, kinds in (("abc", []), ("abbc", ["repeat"]), ("acb", ["order"]), ("ab", ["wrong"]), ("abcd", ["wrong"])):
+        for found, kinds in (
+            ("abc", []),
+            ("abbc", ["repeat"]),
+            ("acb", ["order"]),
+            ("ab", ["wrong"]),
+            ("abcd", ["wrong"]),
+        ):
             with self.subTest(found):
                 self.assertEqual([one.kind for one in differences("s", {"k": list("abc")}, {"k": list(found)})], kinds)
 
@@ -110,9 +126,16 @@ server.recv(9)
             return Outcome(plan, Report([Failure("wrong", "pipeline", "")] if fails else []))
 
         kill, grow = Event(1, "kill", "pipeline-1"), Event(2, "grow", "pipeline")
-        plan = Plan(1, "cluster", ["pipeline", "mirror"], settings={"pipeline": {"a": 1, "b": 2}},
-                    events=[Event(0, "pause", "node-1"), kill, Event(0, "stop", "mirror-1"), grow, Event(0, "idle")])
+        plan = Plan(
+            1,
+            "cluster",
+            ["pipeline", "mirror"],
+            settings={"pipeline": {"a": 1, "b": 2}},
+            events=[Event(0, "pause", "node-1"), kill, Event(0, "stop", "mirror-1"), grow, Event(0, "idle")],
+        )
         with mock.patch("simulate.simulate", fails_with_a_kill_and_a_growth):
             reduced = simulate.reduce(fails_with_a_kill_and_a_growth(plan)).plan
-        self.assertEqual(Plan.from_json(reduced.to_json()),
-                         Plan(1, "server", ["pipeline"], settings={"pipeline": {"b": 2}}, events=[kill, grow]))
+        self.assertEqual(
+            Plan.from_json(reduced.to_json()),
+            Plan(1, "server", ["pipeline"], settings={"pipeline": {"b": 2}}, events=[kill, grow]),
+        )

@@ -1,6 +1,8 @@
 """What runs on the log. Each workload has its own input, its instances and an oracle for its results."""
+
 import json
 import random
+import re
 import signal
 import subprocess
 import time
@@ -37,7 +39,8 @@ class Workload:
 
     def instance(self, name: str) -> Service:
         settings = {"state.dir": name, **self.settings} | (
-            {"group.instance.id": name} if "group.instance.id" in self.settings else {})
+            {"group.instance.id": name} if "group.instance.id" in self.settings else {}
+        )
         return Service(name, lambda incarnation: self.command(incarnation, settings), Path(name))
 
     def start(self) -> None:
@@ -82,6 +85,10 @@ class Workload:
             for failure in differences(self.feeder.name, self.feeder.sent[topic], histories(stored)):
                 raise Fatal("stored", failure.subject, failure.text)
 
+    def status_options(self) -> list[str]:
+        """How `weir status` can ask its instances."""
+        return []
+
     def on_crash(self, instance: Service) -> None:
         """It may lose its partitions without knowing it."""
 
@@ -106,22 +113,32 @@ class Pipeline(Workload):
         self.groups = tuple(self.model["groups"])
         self.inputs, self.outputs = self.model["topics"], {self.model["results"]: 1}
         self.fed = 0
-        self.may_warn = ("lanes update their state in order of arrival", "takes each update of a table as a new event",
-                         "a join finds no row", *(() if self.model["times_rise"] else ("late",)))
+        self.may_warn = (
+            "lanes update their state in order of arrival",
+            "takes each update of a table as a new event",
+            "a join finds no row",
+            *(() if self.model["times_rise"] else ("late",)),
+        )
 
     def ask(self, question: str, stdin: str = "") -> str:
-        return subprocess.run([PROGRAM, question, str(self.plan.pipeline)], input=stdin, text=True, capture_output=True,
-                              check=True).stdout
+        return subprocess.run(
+            [PROGRAM, question, str(self.plan.pipeline)], input=stdin, text=True, capture_output=True, check=True
+        ).stdout
 
     def command(self, incarnation: str, settings: Settings) -> list[object]:
         settings = settings | ({} if self.model["has_cache"] else {"statestore.cache.max.bytes": 0})
-        return [PROGRAM, "pipeline", self.plan.pipeline, *self.servers.options,
-                *(word for name, value in settings.items() for word in ("--config", f"{name}={value}"))]
+        return [
+            PROGRAM,
+            "pipeline",
+            self.plan.pipeline,
+            *self.servers.options,
+            *(word for name, value in settings.items() for word in ("--config", f"{name}={value}")),
+        ]
 
     def feed(self, share: float) -> None:
         """One by one, because the results are promised for the order of storage across all partitions."""
         end = round(min(share, 1) * len(self.model["inputs"]))
-        for record in self.model["inputs"][self.fed:end]:
+        for record in self.model["inputs"][self.fed : end]:
             self.feeder.send([record], self.input_form)
         self.fed = end
 
@@ -160,8 +177,17 @@ class Sessions(Workload):
 
     def command(self, incarnation: str, settings: Settings) -> list[object]:
         settings = {"kind": "processor", "application.id": self.name, **settings}
-        return [BIN / "session_program", self.servers.location, ".", incarnation,
-                *(f"{name}={value}" for name, value in settings.items())]
+        return [
+            BIN / "session_program",
+            self.servers.location,
+            ".",
+            incarnation,
+            *(f"{name}={value}" for name, value in settings.items()),
+        ]
+
+    def status_options(self) -> list[str]:
+        logs = (Path(f"{one.name}.log").read_text(encoding="utf-8") for one in self.instances if one.process)
+        return [f"--app-address={address}" for log in logs for address in re.findall(r"serving (\S+)", log)[-1:]]
 
     def on_crash(self, instance: Service) -> None:
         with self.journal.open("a", encoding="utf-8") as journal:
@@ -171,8 +197,10 @@ class Sessions(Workload):
         lines = map(str.split, self.journal.read_text(encoding="utf-8").splitlines())
         if found := violations([Event(*line[:3], int(line[3]), int(line[4])) for line in lines]):
             yield Failure("order", self.name, found[0])
-        expected = {key: [f"{sequence} {state}" for sequence, state in expected_replies(len(values))]
-                    for key, values in self.feeder.sent["sessions.in"].items()}
+        expected = {
+            key: [f"{sequence} {state}" for sequence, state in expected_replies(len(values))]
+            for key, values in self.feeder.sent["sessions.in"].items()
+        }
         yield from differences(self.name, expected, histories(self.servers.read("sessions.out")))
 
 
@@ -199,8 +227,17 @@ class Export(Copy):
     name = "export"
 
     def command(self, incarnation: str, settings: Settings) -> list[object]:
-        return [BIN / "weir", *self.servers.options, "export", "export.in", "--follow", "--to-dir", "export-1",
-                "--commit-interval", "2s"]
+        return [
+            BIN / "weir",
+            *self.servers.options,
+            "export",
+            "export.in",
+            "--follow",
+            "--to-dir",
+            "export-1",
+            "--commit-interval",
+            "2s",
+        ]
 
     def copied(self) -> Iterable[dict[str, Any]]:
         files = sorted(Path("export-1").glob("dt=*/*.jsonl"), key=lambda path: path.name)
@@ -213,12 +250,35 @@ class Mirror(Copy):
     name = "mirror"
 
     def command(self, incarnation: str, settings: Settings) -> list[object]:
-        return [BIN / "weir", *self.servers.options, "mirror", "mirror.in", "--follow", "--to-data", "mirror-1",
-                "--partitions", 3]
+        return [
+            BIN / "weir",
+            *self.servers.options,
+            "mirror",
+            "mirror.in",
+            "--follow",
+            "--to-data",
+            "mirror-1",
+            "--partitions",
+            3,
+        ]
 
     def copied(self) -> Iterable[dict[str, Any]]:
-        done = subprocess.run([BIN / "weir", "--data", "mirror-1", "-o", "json", "consume", "mirror.in",
-                               "--isolation-level", "read_committed"], capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [
+                BIN / "weir",
+                "--data",
+                "mirror-1",
+                "-o",
+                "json",
+                "consume",
+                "mirror.in",
+                "--isolation-level",
+                "read_committed",
+            ],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         return map(json.loads, done.stdout.splitlines())
 
 

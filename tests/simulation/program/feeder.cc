@@ -69,7 +69,9 @@ class WeirClient {
 class RdKafkaClient {
  public:
   Status open(const std::string& servers, Settings settings) {
-    settings.insert({{"bootstrap.servers", servers}, {"partitioner", "murmur2_random"}, {"enable.idempotence", "true"}});
+    settings.insert({{"bootstrap.servers", servers},
+                     {"partitioner", "murmur2_random"},
+                     {"enable.idempotence", "true"}});
     rd_kafka_conf_t* config = rd_kafka_conf_new();
     for (const auto& [name, value] : settings) {
       if (rd_kafka_conf_set(config, name.c_str(), value.c_str(), nullptr, 0) != RD_KAFKA_CONF_OK) {
@@ -77,17 +79,19 @@ class RdKafkaClient {
       }
     }
     rd_kafka_conf_set_opaque(config, &failure_);
-    rd_kafka_conf_set_dr_msg_cb(config, [](rd_kafka_t*, const rd_kafka_message_t* sent, void* failure) {
-      if (Status status = check(sent->err); !status.ok()) {
-        *static_cast<Status*>(failure) = std::move(status);
-      }
-    });
+    rd_kafka_conf_set_dr_msg_cb(config,
+                                [](rd_kafka_t*, const rd_kafka_message_t* sent, void* failure) {
+                                  if (Status status = check(sent->err); !status.ok()) {
+                                    *static_cast<Status*>(failure) = std::move(status);
+                                  }
+                                });
     producer_.reset(rd_kafka_new(RD_KAFKA_PRODUCER, config, nullptr, 0));
     return {};
   }
 
   Status send(Line& line) {
-    return check(rd_kafka_producev(producer_.get(), RD_KAFKA_VTYPE_TOPIC, line.topic.c_str(), RD_KAFKA_VTYPE_KEY,
+    return check(rd_kafka_producev(
+        producer_.get(), RD_KAFKA_VTYPE_TOPIC, line.topic.c_str(), RD_KAFKA_VTYPE_KEY,
         line.key.data(), line.key.size(), RD_KAFKA_VTYPE_VALUE, line.value.data(),
         line.value.size(), RD_KAFKA_VTYPE_TIMESTAMP, line.timestamp, RD_KAFKA_VTYPE_MSGFLAGS,
         RD_KAFKA_MSG_F_COPY, RD_KAFKA_VTYPE_END));
@@ -110,7 +114,8 @@ class RdKafkaClient {
 
  private:
   static Status check(rd_kafka_resp_err_t code) {
-    return code == RD_KAFKA_RESP_ERR_NO_ERROR ? Status() : Error(Errc::kUnavailable, rd_kafka_err2name(code));
+    return code == RD_KAFKA_RESP_ERR_NO_ERROR ? Status()
+                                              : Error(Errc::kUnavailable, rd_kafka_err2name(code));
   }
   static Status check(rd_kafka_error_t* error) {
     const std::unique_ptr<rd_kafka_error_t, decltype(&rd_kafka_error_destroy)> owned(
@@ -171,10 +176,12 @@ Status feed_with(const std::string& log, const Settings& settings, std::istream&
       continue;
     }
     const MonotonicTime began = system_clock().monotonic();
-    WEIR_TRY(is_transactional ? transact(client, records, line.command == "abort") : send_all(client, records));
+    WEIR_TRY(is_transactional ? transact(client, records, line.command == "abort")
+                              : send_all(client, records));
     WEIR_TRY(is_transactional ? Status() : client.flush());
     records.clear();
-    fmt::print("{:.3f}\n", std::chrono::duration<double>(system_clock().monotonic() - began).count());
+    fmt::print("{:.3f}\n",
+               std::chrono::duration<double>(system_clock().monotonic() - began).count());
     static_cast<void>(std::fflush(stdout));
   }
   return {};

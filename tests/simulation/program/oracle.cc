@@ -37,8 +37,9 @@ std::map<std::string, std::vector<Row>> histories(const std::vector<Row>& rows) 
 
 // Such a step gives its result for each record at once, and the order of its input is specified.
 bool keeps_order(const Step& step) {
-  return !step.is_table && (step.op == Op::kFold || step.op == Op::kTtl || step.op == Op::kDistinct ||
-                            (step.op == Op::kLanes && step.rekey == event_time::Rekey::kNone));
+  return !step.is_table &&
+         (step.op == Op::kFold || step.op == Op::kTtl || step.op == Op::kDistinct ||
+          (step.op == Op::kLanes && step.rekey == event_time::Rekey::kNone));
 }
 
 }  // namespace
@@ -46,8 +47,9 @@ bool keeps_order(const Step& step) {
 Scenario pipeline_of(std::uint64_t number) {
   for (std::uint64_t seed = number * 100;; ++seed) {
     Scenario scenario = event_time::generate_scenario(seed, kMidnight);
-    if (scenario.is_specified() && std::ranges::none_of(scenario.steps, &Step::loads_first) && (scenario.mode != event_time::Mode::kReplay ||
-                                    scenario.timing == event_time::Timing::kRising)) {
+    if (scenario.is_specified() && std::ranges::none_of(scenario.steps, &Step::loads_first) &&
+        (scenario.mode != event_time::Mode::kReplay ||
+         scenario.timing == event_time::Timing::kRising)) {
       return scenario;
     }
   }
@@ -91,7 +93,8 @@ std::string judge(const Scenario& scenario, std::istream& lines) {
     return "wrong: " + wrong;
   }
   for (std::size_t index = 0; index < actual.size(); ++index) {
-    if (keeps_order(scenario.steps[index]) && histories(expected[index]) != histories(actual[index])) {
+    if (keeps_order(scenario.steps[index]) &&
+        histories(expected[index]) != histories(actual[index])) {
       return fmt::format("order: step {} gives a key's results in another order\n", index + 1);
     }
   }

@@ -22,7 +22,7 @@ std::size_t used = 0;
 // The C library writes its own buffers without the replaced write(), so they must find room.
 [[gnu::constructor]] void find_inherited_pipes() {
   for (const int number : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
-    struct stat status {};
+    struct stat status{};
     if (::fstat(number, &status) == 0 && S_ISFIFO(status.st_mode) &&
         this_process() != kFirstProcess) {
       set_descriptor(number, Kind::kSharedPipe);

@@ -29,7 +29,7 @@ bool is_full(const char* path) {
 
 // Whether the file would have to grow on a full disk. A negative `offset` stands for its end.
 bool lacks_room(int number, off_t offset, off_t size) {
-  struct stat status {};
+  struct stat status{};
   return world().full_folder[0] != '\0' &&
          is_full(("/proc/self/fd/" + std::to_string(number)).c_str()) &&
          ::fstat(number, &status) == 0 && (offset < 0 || offset + size > status.st_size);
@@ -55,8 +55,9 @@ ssize_t write_file(int number, const void* bytes, std::size_t size, off_t offset
   if (lacks_room(number, offset, static_cast<off_t>(size))) {
     return fail_with(ENOSPC);
   }
-  const ssize_t count = touched(number, offset < 0 ? WEIR_REAL(write)(number, bytes, size)
-                                                   : WEIR_REAL(pwrite)(number, bytes, size, offset));
+  const ssize_t count =
+      touched(number, offset < 0 ? WEIR_REAL(write)(number, bytes, size)
+                                 : WEIR_REAL(pwrite)(number, bytes, size, offset));
   if (descriptor(number).kind == Descriptor::Kind::kSyncedFile) {
     take_sync_time();
   }
@@ -72,8 +73,9 @@ WEIR_REPLACE(int, open, const char* path, int flags, ...) {
   const int number = WEIR_REAL(open)(path, flags & ~(O_DSYNC | O_DIRECT), mode);
   set_descriptor(number,
                  (flags & O_DSYNC) != 0 ? Descriptor::Kind::kSyncedFile : Descriptor::Kind::kFile);
-  struct stat status {};
-  const bool is_new = has_mode && number >= 0 && ::fstat(number, &status) == 0 && status.st_size == 0;
+  struct stat status{};
+  const bool is_new =
+      has_mode && number >= 0 && ::fstat(number, &status) == 0 && status.st_size == 0;
   return is_new ? touched(number, number) : number;
 }
 

@@ -124,7 +124,8 @@ WEIR_REPLACE(int, mtx_unlock, pthread_mutex_t* mutex) {
   return replaced_pthread_mutex_unlock(mutex);
 }
 WEIR_REPLACE(int, cnd_timedwait, void* condition, pthread_mutex_t* mutex, const timespec* time) {
-  return replaced_pthread_cond_timedwait(condition, mutex, time) == 0 ? thrd_success : thrd_timedout;
+  return replaced_pthread_cond_timedwait(condition, mutex, time) == 0 ? thrd_success
+                                                                      : thrd_timedout;
 }
 WEIR_REPLACE(int, cnd_wait, void* condition, pthread_mutex_t* mutex) {
   return replaced_cnd_timedwait(condition, mutex, nullptr);

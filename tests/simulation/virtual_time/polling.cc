@@ -21,7 +21,8 @@ using PollEvents = decltype(pollfd::events);
 // One wait of this thread for descriptors, which may take several rounds.
 class Wait {
  public:
-  explicit Wait(int timeout_ms) : due_(timeout_ms < 0 ? kNever : began_ + timeout_ms * kMillisecond) {}
+  explicit Wait(int timeout_ms)
+      : due_(timeout_ms < 0 ? kNever : began_ + timeout_ms * kMillisecond) {}
 
   void add(Descriptor& entry, int events) {
     entry.waiter = this_thread();
@@ -121,9 +122,11 @@ bool block_on(int number, int events) {
   return replaced_poll(&one, 1, -1) > 0;
 }
 
-WEIR_REPLACE(int, select, int end, fd_set* reads, fd_set* writes, fd_set* errors, timeval* timeout) {
+WEIR_REPLACE(int, select, int end, fd_set* reads, fd_set* writes, fd_set* errors,
+             timeval* timeout) {
   std::vector<pollfd> all;
-  for (const auto& [set, events] : {std::pair(reads, POLLIN), {writes, POLLOUT}, {errors, POLLPRI}}) {
+  for (const auto& [set, events] :
+       {std::pair(reads, POLLIN), {writes, POLLOUT}, {errors, POLLPRI}}) {
     for (int number = 0; set != nullptr && number < end; ++number) {
       if (FD_ISSET(number, set)) {
         all.push_back({number, static_cast<PollEvents>(events), 0});
@@ -133,7 +136,9 @@ WEIR_REPLACE(int, select, int end, fd_set* reads, fd_set* writes, fd_set* errors
   }
   const int count = replaced_poll(
       all.data(), all.size(),
-      timeout == nullptr ? -1 : static_cast<int>(timeout->tv_sec * 1000 + (timeout->tv_usec + 999) / 1000));
+      timeout == nullptr
+          ? -1
+          : static_cast<int>(timeout->tv_sec * 1000 + (timeout->tv_usec + 999) / 1000));
   for (const pollfd& one : all) {
     if (one.revents != 0 && one.events != POLLPRI) {
       FD_SET(one.fd, one.events == POLLIN ? reads : writes);
@@ -148,7 +153,8 @@ WEIR_REPLACE(int, epoll_create1, int flags) {
 
 WEIR_REPLACE(int, epoll_ctl, int epoll, int operation, int number, epoll_event* interest) {
   Descriptor& entry = descriptor(number);
-  if (entry.kind != Kind::kSocket && WEIR_REAL(epoll_ctl)(epoll, operation, number, interest) != 0) {
+  if (entry.kind != Kind::kSocket &&
+      WEIR_REAL(epoll_ctl)(epoll, operation, number, interest) != 0) {
     return -1;
   }
   entry.epoll = operation == EPOLL_CTL_DEL ? 0 : epoll;

@@ -59,8 +59,9 @@ WEIR_REPLACE(int, posix_spawn, pid_t* pid, const char* path,
              char* const* arguments, char* const* variables) {
   *pid = start_child([&] {
     pid_t real = 0;
-    return WEIR_REAL(posix_spawn)(&real, path, actions, attributes, arguments, variables) == 0 ? real
-                                                                                              : -1;
+    return WEIR_REAL(posix_spawn)(&real, path, actions, attributes, arguments, variables) == 0
+               ? real
+               : -1;
   });
   return 0;
 }

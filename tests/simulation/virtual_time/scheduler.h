@@ -39,7 +39,9 @@ class Scheduler {
   void seed(std::uint64_t seed);
   // A number below `bound`.
   std::uint64_t draw(std::uint64_t bound);
-  Nanos draw_time(Nanos max) { return 1 + static_cast<Nanos>(draw(static_cast<std::uint64_t>(max))); }
+  Nanos draw_time(Nanos max) {
+    return 1 + static_cast<Nanos>(draw(static_cast<std::uint64_t>(max)));
+  }
   // Adds to the hash of the trace.
   void trace(std::uint64_t value) { hash_ = (hash_ ^ value) * 0x100000001b3U; }
   std::uint64_t hash() const { return hash_; }

@@ -42,7 +42,7 @@ bool read_address(const sockaddr* given, Address& address) {
     address = {internet->sin_addr.s_addr, internet->sin_port, 0};
     return true;
   }
-  struct stat status {};
+  struct stat status{};
   const bool exists = ::stat(reinterpret_cast<const sockaddr_un*>(given)->sun_path, &status) == 0;
   address = {0, 0, status.st_ino};
   return exists;
@@ -70,7 +70,8 @@ ssize_t transfer(int number, const msghdr& message, int flags, int events, const
   ssize_t total = 0;
   std::size_t done = 0;
   for (auto part = parts.begin(); part != parts.end();) {
-    const ssize_t count = move(std::span(static_cast<char*>(part->iov_base), part->iov_len).subspan(done));
+    const ssize_t count =
+        move(std::span(static_cast<char*>(part->iov_base), part->iov_len).subspan(done));
     const bool may_block = (flags & MSG_DONTWAIT) == 0 && (total == 0 || events == POLLOUT);
     if (count == -EAGAIN && may_block && block_on(number, events)) {
       continue;
@@ -187,7 +188,8 @@ WEIR_REPLACE(int, getsockopt, int number, int level, int name, void* out, sockle
   if (socket.arrived.error != 0 || socket.arrived.has_ended) {
     info.tcpi_state = TCP_CLOSE_WAIT;
   }
-  info.tcpi_last_data_recv = static_cast<std::uint32_t>((now() - socket.received_at) / kMillisecond);
+  info.tcpi_last_data_recv =
+      static_cast<std::uint32_t>((now() - socket.received_at) / kMillisecond);
   info.tcpi_last_data_sent = static_cast<std::uint32_t>((now() - socket.sent_at) / kMillisecond);
   return copy_out(info, out, size);
 }

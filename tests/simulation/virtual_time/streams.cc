@@ -19,8 +19,8 @@ ssize_t write_pipe(int number, const char* bytes, std::size_t size) {
   std::size_t done = 0;
   do {
     const bool blocks = block_on(number, POLLOUT);
-    const ssize_t count =
-        WEIR_REAL(write)(number, bytes + done, blocks ? std::min<std::size_t>(size - done, PIPE_BUF) : size);
+    const ssize_t count = WEIR_REAL(write)(
+        number, bytes + done, blocks ? std::min<std::size_t>(size - done, PIPE_BUF) : size);
     scheduler().wake(descriptor(descriptor(number).other_end).waiter);
     if (count < 0 || !blocks) {
       return count;

@@ -137,7 +137,8 @@ class Supervisor {
       return check_progress();
     }
     if (signalfd_siginfo signal{}; events[0].revents != 0) {
-      const bool is_new_child = ::read(signals_, &signal, sizeof signal) > 0 && signal.ssi_signo == SIGUSR1;
+      const bool is_new_child =
+          ::read(signals_, &signal, sizeof signal) > 0 && signal.ssi_signo == SIGUSR1;
       return is_new_child ? "" : "the run was interrupted";
     }
     std::size_t index = 0;

@@ -69,7 +69,8 @@ WEIR_REPLACE(int, pthread_create, pthread_t* handle, const pthread_attr_t* attri
 }
 
 WEIR_REPLACE(int, pthread_join, pthread_t handle, void** result) {
-  if (const auto* start = std::ranges::find(starts, handle, &Start::handle); start != starts.end()) {
+  if (const auto* start = std::ranges::find(starts, handle, &Start::handle);
+      start != starts.end()) {
     wait_for(start);
   }
   return WEIR_REAL(pthread_join)(handle, result);

@@ -66,7 +66,8 @@ void sleep_until(Nanos due) {
 }
 
 void wait_to_look_again(Nanos began, Nanos due) {
-  wait_until(std::min(due, now() + std::clamp((now() - began) / 2, kMillisecond, 100 * kMillisecond)));
+  wait_until(
+      std::min(due, now() + std::clamp((now() - began) / 2, kMillisecond, 100 * kMillisecond)));
 }
 
 // The first process drives the run. What it computes must not change the schedule.
