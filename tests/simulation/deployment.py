@@ -101,7 +101,10 @@ class Deployment:
     def on_exit(self, service: Service, code: int) -> None:
         """For a process that has ended by itself, or badly."""
         self.on_crash(service)
-        self.fail("exit", service.name, f"exit code {code}: {service.last_words()}")
+        # session_program handles neither an outage nor a signal until it has opened the log.
+        is_opening = service.name.startswith("sessions") and "serving" not in service.output()
+        if not (is_opening and (code == -signal.SIGTERM or (code == 1 and self.plan.has_faults()))):
+            self.fail("exit", service.name, f"exit code {code}: {service.last_words()}")
 
     def on_crash(self, service: Service) -> None:
         for workload in self.workloads.values():
@@ -109,11 +112,10 @@ class Deployment:
                 workload.on_crash(service)
 
     def stop(self, service: Service, may_fail: bool = False) -> None:
-        """session_program handles the signal only once it has opened the log."""
         code = service.end(signal.SIGTERM)
         if code > 0 and may_fail:
             self.on_crash(service)
-        elif code != 0 and not (code == -signal.SIGTERM and service.name.startswith("sessions")):
+        elif code != 0:
             self.on_exit(service, code)
 
     def pause_traffic(self) -> None:

@@ -43,6 +43,7 @@ class Events:
         api, direction = event.trigger.split()
         pids = control.await_message(API_KEYS[api], direction == "response", TRIGGER_SECONDS_MAX)
         if pids is None:
+            note(f"omitted: {event.action}, because there was no {event.trigger}")
             return None
         if event.action in ("kill", "reset"):
             note(f"{event.trigger} is lost")
@@ -59,6 +60,8 @@ class Events:
             for _ in self.alone(event.target, *[event.action] * (event.action in ("cut", "fill"))):
                 note(f"{event.action} {event.target} {event.other} {event.amount or ''} {event.trigger}")
                 getattr(self, event.action)(service, event)
+        else:
+            note(f"omitted: {event.action} of {event.target or 'a command or producer'}")
 
     def alone(self, *names: str) -> Iterator[None]:
         """Yields once, unless another event is using one of the names."""
@@ -66,6 +69,8 @@ class Events:
             self.busy.update(names)
             yield
             self.busy.difference_update(names)
+        else:
+            note(f"omitted: an event of {names[0]}, which another one is using")
 
     def start(self, service: Service, event: Event) -> None:
         if event.action != "start":

@@ -3,7 +3,7 @@
 import dataclasses
 import json
 import random
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 
 Settings = dict[str, str | int]
@@ -20,6 +20,14 @@ API_KEYS = {
 }
 NODES = {"directory": 0, "server": 1, "cluster": 3}
 FAULTS = ("kill", "pause", "cut", "reset", "fill", "days")
+OPERATIONS = ("start", "stop", "restart", "grow", "idle")
+INSTANCES = {"pipeline": 2, "sessions": 2, "export": 1, "mirror": 1}
+TRIGGERS = [f"{api} {direction}" for api in API_KEYS for direction in ("request", "response")]
+
+
+def require(what: str, value: object, known: Collection[str]) -> None:
+    if value not in known:
+        raise ValueError(f"the {what} {value!r} is none of {', '.join(filter(None, known))}")
 
 
 @dataclass(frozen=True)
@@ -38,7 +46,7 @@ class Event:
 class Plan:
     seed: int  # of the schedule
     log: str
-    workloads: list[str]  # pipeline, sessions, export, mirror
+    workloads: list[str]
     pipeline: int = 0  # the number of the generated one
     producer: str = "weir"  # or librdkafka
     settings: dict[str, Settings] = field(default_factory=dict)  # of the server, the kind of producer and each workload
@@ -72,7 +80,31 @@ class Plan:
     @staticmethod
     def from_json(text: str) -> "Plan":
         fields = json.loads(text)
-        return Plan(**fields | {"events": [Event(**event) for event in fields["events"]]})
+        plan = Plan(**fields | {"events": [Event(**event) for event in fields.get("events", [])]})
+        plan.check()
+        return plan
+
+    def processes(self) -> list[str]:
+        counts = {"node": NODES[self.log], **{name: INSTANCES[name] for name in self.workloads}}
+        return [f"{name}-{number + 1}" for name, count in counts.items() for number in range(count)]
+
+    def check(self) -> None:
+        """A misspelled name must not give a run in which nothing happens."""
+        require("log", self.log, NODES)
+        require("producer", self.producer, ["weir", "librdkafka"] if NODES[self.log] else ["weir"])
+        for name in self.workloads or [""]:
+            require("workload", name, INSTANCES)
+        for owner in self.settings:
+            require("owner of settings", owner, [*self.workloads, self.producer, *["server"] * bool(NODES[self.log])])
+        for event in self.events:
+            require("action", event.action, OPERATIONS + FAULTS)
+            require("trigger", event.trigger, ["", *TRIGGERS])
+            require("other process", event.other, ["", *self.processes()])
+            if event.action == "grow":
+                require("target of grow", event.target, self.workloads)
+            elif event.action not in ("idle", "days"):
+                targets = ["client", "server"] if event.trigger else self.processes()
+                require("target of a trigger" if event.trigger else "target", event.target, targets)
 
     def simpler(self) -> Iterator["Plan"]:
         """Plans that lack one thing of this one."""
@@ -84,7 +116,8 @@ class Plan:
                 events=[event for event in self.events if not event.target.startswith(name)],
             )
         if self.log == "cluster":
-            yield dataclasses.replace(self, log="server")
+            kept = [event for event in self.events if not {event.target, event.other} & {"node-2", "node-3"}]
+            yield dataclasses.replace(self, log="server", events=kept)
         for index in reversed(range(len(self.events))):
             yield dataclasses.replace(self, events=self.events[:index] + self.events[index + 1 :])
         for owner, given in self.settings.items():
@@ -129,9 +162,7 @@ def generate(seed: int, log: str = "") -> Plan:
     drawn = rng.choices(list(NODES), (45, 45, 10))[0]
     log = log or drawn
     workloads = [rng.choice(["pipeline", "pipeline", "sessions"])]
-    workloads += [
-        name for name in ("pipeline", "sessions", "export", "mirror") if name not in workloads and rng.random() < 0.15
-    ]
+    workloads += [name for name in INSTANCES if name not in workloads and rng.random() < 0.15]
     producer = "weir" if log == "directory" else rng.choice(["weir", "librdkafka"])
     owners = [*workloads, *(["server"] if NODES[log] else []), producer]
     settings = {
@@ -159,14 +190,14 @@ def generate_events(rng: random.Random, log: str, workloads: list[str]) -> list[
     events = []
     for _ in range(rng.randint(3, 7)):
         after, workload = round(rng.uniform(0, 3), 2), rng.choice(workloads)
-        instance = f"{workload}-{rng.randint(1, 2) if workload in ('pipeline', 'sessions') else 1}"
+        instance = f"{workload}-{rng.randint(1, 2) if INSTANCES[workload] > 1 else 1}"
         seconds = round(rng.choice([0.5, 3, 15, 15 if rng.random() < 0.7 else 60]) * rng.random(), 2)
         match action := rng.choice(
             ["deploy", "deploy", "restart", "grow", "grow", *chosen * 3, *["idle"] * (rng.random() < 0.3)]
         ):
             case "deploy":
                 events += [
-                    Event(after, "start", f"{workload}-2"),
+                    Event(after, "start", f"{workload}-{INSTANCES[workload]}"),
                     Event(round(rng.uniform(2, 6), 2), "stop", instance),
                 ][: rng.randint(1, 2)]
             case "restart":

@@ -25,6 +25,7 @@ class Service:
         self.name, self.command, self.folder = name, command, folder
         self.process: subprocess.Popen[bytes] | None = None
         self.starts = 0
+        self.log_start = 0
 
     @property
     def incarnation(self) -> str:
@@ -33,6 +34,7 @@ class Service:
     def start(self) -> None:
         self.starts += 1
         with open(f"{self.name}.log", "ab") as output:
+            self.log_start = output.tell()
             self.process = subprocess.Popen(
                 [str(word) for word in self.command(self.incarnation)],
                 stdin=subprocess.DEVNULL,
@@ -52,5 +54,9 @@ class Service:
                 "stop", self.name, f"it still runs {STOP_SECONDS_MAX} s after {signal.Signals(number).name}"
             ) from None
 
+    def output(self) -> str:
+        """Since its last start."""
+        return Path(f"{self.name}.log").read_bytes()[self.log_start :].decode(errors="replace")
+
     def last_words(self) -> str:
-        return "\n".join(Path(f"{self.name}.log").read_text(encoding="utf-8", errors="replace").splitlines()[-3:])
+        return "\n".join(self.output().splitlines()[-3:])

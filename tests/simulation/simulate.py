@@ -6,6 +6,7 @@ import dataclasses
 import json
 import os
 import queue
+import re
 import subprocess
 import sys
 import tempfile
@@ -133,26 +134,25 @@ def reduce(outcome: Outcome) -> Outcome:
             if any(signature(one, failure) == wanted for failure in one.report.failures)
         )
         if simpler := next(failing, None):
-            outcome = simpler
+            outcome, kept = simpler, max(kept - 1, 0)  # the last two workloads leave the list together
+            print(f"  it still fails with {len(outcome.plan.events)} events", file=sys.stderr, flush=True)
         else:
             kept += 1
     return outcome
 
 
 def seed_range(text: str) -> range:
-    first, _, last = text.partition("-")
-    if not (first.isdigit() and (last or first).isdigit() and int(first) <= int(last or first)):
+    first, last = text.split("-", 1) if "-" in text else (text, text)
+    if not (first.isdigit() and last.isdigit() and int(first) <= int(last)):
         raise argparse.ArgumentTypeError(f"'{text}' is no range of seeds, such as 7 or 1-100")
-    return range(int(first), int(last or first) + 1)
+    return range(int(first), int(last) + 1)
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="scripts/simulate",
         description=__doc__,
-        epilog=(
-            "Exits with 1 if a run has a failure that is not a known fault. See docs/internals/deployment_simulation.md."
-        ),
+        epilog="Exits with 1 after a failure that is no known fault. See docs/internals/deployment_simulation.md.",
     )
     parser.add_argument(
         "--seeds", type=seed_range, metavar="FIRST[-LAST]", help="with --scenario, these choose the schedules"
@@ -167,7 +167,10 @@ def parse_arguments() -> argparse.Namespace:
         help="runs at a time (default: one for each core)",
     )
     parser.add_argument(
-        "--reduce", type=Path, metavar="FOLDER", help="reduce each failure, and write its plan to FOLDER/SEED.json"
+        "--reduce",
+        type=Path,
+        metavar="FOLDER",
+        help="reduce each failure, or a single expected one, and write its plan to FOLDER/SEED.json",
     )
     parser.add_argument(
         "--verbose", action="store_true", help="also print each plan and the merged log of its processes"
@@ -175,10 +178,12 @@ def parse_arguments() -> argparse.Namespace:
     arguments = parser.parse_args()
     if not (arguments.seeds or arguments.scenario) or arguments.jobs < 1:
         parser.error("give --seeds or --scenario, and at least one job")
+    if not (BIN / "virtual_time").exists():
+        parser.error(f"{BIN} has no program virtual_time; build the target `simulation`, or unset WEIR_BIN_DIR")
     try:
         arguments.plan = arguments.scenario and Plan.from_json(arguments.scenario.read_text(encoding="utf-8"))
-    except (OSError, ValueError, TypeError, KeyError) as error:
-        parser.error(f"{arguments.scenario} is no plan: {error}; --verbose prints one to start from")
+    except (OSError, ValueError, TypeError) as error:
+        parser.error(f"{arguments.scenario} is no plan: {error}; see docs/internals/deployment_simulation.md")
     return arguments
 
 
@@ -193,6 +198,8 @@ def main() -> int:
         if arguments.verbose:
             print(outcome.plan.to_json(), outcome.report.log, sep="", end="")
         print(outcome.line(), flush=True)
+        for omitted in re.findall(r"omitted: .*", outcome.report.log) if arguments.plan else []:
+            print(f"  {omitted}")
         if outcome.unknown() or arguments.verbose:
             print(outcome.details(), end="", flush=True)
         if arguments.reduce and (outcome.unknown() or (outcome.known() and len(arguments.seeds or [0]) == 1)):
@@ -210,3 +217,5 @@ if __name__ == "__main__":
     except Unsupported as reason:
         print(f"SKIPPED: {reason}", file=sys.stderr)
         sys.exit(UNSUPPORTED)
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -120,6 +120,13 @@ server.recv(9)
             with self.subTest(found):
                 self.assertEqual([one.kind for one in differences("s", {"k": list("abc")}, {"k": list(found)})], kinds)
 
+    def test_plans_with_unknown_names_are_refused(self) -> None:
+        for seed in range(300):
+            self.assertEqual(Plan.from_json(generate(seed).to_json()), generate(seed))
+        for event in (Event(0, "kil", "pipeline-1"), Event(0, "kill", "node-2"), Event(0, "grow", "sessions")):
+            with self.subTest(event), self.assertRaisesRegex(ValueError, "is none of"):
+                Plan.from_json(Plan(1, "server", ["pipeline"], events=[event]).to_json())
+
     def test_a_failure_is_reduced_to_what_causes_it(self) -> None:
         def fails_with_a_kill_and_a_growth(plan: Plan) -> Outcome:
             fails = plan.has("kill") and plan.has("grow") and plan.setting("pipeline", "b")

@@ -12,7 +12,7 @@ from typing import Any
 
 from feeder import PROGRAM, Feeder
 from histories import differences, histories
-from plan import Plan, Settings
+from plan import INSTANCES, Plan, Settings
 from report import Failure, Fatal
 from servers import BIN, Servers
 from service import Service
@@ -24,7 +24,6 @@ class Workload:
 
     name = ""
     groups: tuple[str, ...] = ()
-    instance_count = 1
     input_form = "string"
     reads_committed = False
     may_warn: tuple[str, ...] = ()  # texts of warnings that its program or its input calls for
@@ -35,7 +34,7 @@ class Workload:
         self.settings = plan.settings.get(self.name, {})
         self.inputs = {f"{self.name}.in": 4}  # with their partition counts
         self.outputs: dict[str, int] = {}
-        self.instances = [self.instance(f"{self.name}-{number + 1}") for number in range(self.instance_count)]
+        self.instances = [self.instance(f"{self.name}-{number + 1}") for number in range(INSTANCES[self.name])]
 
     def instance(self, name: str) -> Service:
         settings = {"state.dir": name, **self.settings} | (
@@ -104,7 +103,6 @@ class Pipeline(Workload):
     """A topology of tests/event_time/model, which also has the oracle."""
 
     name = "pipeline"
-    instance_count = 2
     input_form = "long"
 
     def __init__(self, plan: Plan, servers: Servers) -> None:
@@ -167,7 +165,6 @@ class Sessions(Workload):
 
     name = "sessions"
     groups = ("sessions-lanes",)
-    instance_count = 2
 
     def __init__(self, plan: Plan, servers: Servers) -> None:
         super().__init__(plan, servers)
@@ -186,8 +183,8 @@ class Sessions(Workload):
         ]
 
     def status_options(self) -> list[str]:
-        logs = (Path(f"{one.name}.log").read_text(encoding="utf-8") for one in self.instances if one.process)
-        return [f"--app-address={address}" for log in logs for address in re.findall(r"serving (\S+)", log)[-1:]]
+        logs = (one.output() for one in self.instances if one.process)
+        return [f"--app-address={address}" for log in logs for address in re.findall(r"serving (\S+)", log)]
 
     def on_crash(self, instance: Service) -> None:
         with self.journal.open("a", encoding="utf-8") as journal:

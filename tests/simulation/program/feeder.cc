@@ -103,8 +103,19 @@ class RdKafkaClient {
 
   Status init() { return check(rd_kafka_init_transactions(producer_.get(), -1)); }
   Status begin() { return check(rd_kafka_begin_transaction(producer_.get())); }
-  Status commit() { return check(rd_kafka_commit_transaction(producer_.get(), -1)); }
-  // Without the purge, librdkafka 2.0 waits a minute for a batch that was refused during the abort.
+  // librdkafka 2.0 waits a minute for a batch that is refused after its transaction has failed or
+  // while it is aborted. So these two do their own flushing.
+  Status commit() {
+    while (rd_kafka_flush(producer_.get(), 100) != RD_KAFKA_RESP_ERR_NO_ERROR) {
+      // Inside a transaction this call fails, with the abortable error if there is one.
+      rd_kafka_error_t* pending = rd_kafka_begin_transaction(producer_.get());
+      const bool must_abort = rd_kafka_error_txn_requires_abort(pending) != 0;
+      if (Status failure = check(pending); must_abort) {
+        return failure;
+      }
+    }
+    return check(rd_kafka_commit_transaction(producer_.get(), -1));
+  }
   Status abort() {
     do {
       rd_kafka_purge(producer_.get(), RD_KAFKA_PURGE_F_QUEUE);

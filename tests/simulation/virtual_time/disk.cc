@@ -22,7 +22,7 @@ constexpr fsblkcnt_t kDiskBytes = fsblkcnt_t{200} << 30U;
 
 bool is_full(const char* path) {
   const std::string_view folder = world().full_folder.data();
-  std::array<char, PATH_MAX> resolved;  // NOLINT(cppcoreguidelines-pro-type-member-init)
+  std::array<char, PATH_MAX> resolved{};
   return !folder.empty() && ::realpath(path, resolved.data()) != nullptr &&
          (std::string(resolved.data()) + '/').starts_with(folder);
 }

@@ -14,6 +14,10 @@
 namespace weir::virtual_time {
 namespace {
 
+constexpr const char* kWaitsForAnyChild =
+    "a process waits for any child, as shells do; that is not simulated, so drive the run from "
+    "Python";
+
 // The child has the turn from its creation, and keeps it while it loads another program.
 template <class Create>
 pid_t start_child(const Create& create) {
@@ -68,7 +72,7 @@ WEIR_REPLACE(int, posix_spawn, pid_t* pid, const char* path,
 
 WEIR_REPLACE(pid_t, waitpid, pid_t pid, int* status, int options) {
   if (!is_simulated(pid)) {
-    return fail_with(ECHILD);
+    fail_run(kWaitsForAnyChild);
   }
   const Process& process = scheduler().process(pid - kPidOffset);
   for (const Nanos began = now(); !process.has_ended; wait_to_look_again(began, kNever)) {
@@ -77,6 +81,10 @@ WEIR_REPLACE(pid_t, waitpid, pid_t pid, int* status, int options) {
     }
   }
   return WEIR_REAL(waitpid)(process.real_pid, status, 0) < 0 ? -1 : pid;
+}
+
+WEIR_REPLACE(pid_t, wait3, int* /*status*/, int /*options*/, void* /*usage*/) {
+  fail_run(kWaitsForAnyChild);
 }
 
 WEIR_REPLACE(int, kill, pid_t pid, int signal) {

@@ -26,12 +26,12 @@ std::array<Start, Scheduler::kThreadsMax> starts;
 void end_thread(void* own);
 
 pthread_key_t end_key() {
-  static const pthread_key_t kKey = [] {
+  static const pthread_key_t created = [] {
     pthread_key_t key = 0;
     ::pthread_key_create(&key, end_thread);
     return key;
   }();
-  return kKey;
+  return created;
 }
 
 // The destructors of other thread-specific values may take locks, so this waits for the last round.

@@ -10,8 +10,11 @@ namespace weir::virtual_time {
 // A program starts while its process has the turn, and joins the run at its first call.
 World* join_run();
 inline World& world() {
-  static World* const kWorld = join_run();
-  return *kWorld;
+  static World* joined = nullptr;
+  if (joined == nullptr) {
+    joined = join_run();
+  }
+  return *joined;
 }
 inline Scheduler& scheduler() {
   return world().scheduler;
