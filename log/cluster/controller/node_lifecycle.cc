@@ -72,6 +72,9 @@ void NodeLifecycle::note_progress() {
   if (phase_ == Phase::kRunning) {
     context_.lease->hold_until(last_progress_ +
                                3 * std::max(config.session_timeout, 2 * config.election_timeout));
+    if (context_.directory.write_status().ok()) {
+      context_.lease->assure_until(last_progress_ + config.session_timeout);
+    }
   }
 }
 
@@ -115,6 +118,10 @@ void NodeLifecycle::send_heartbeat() {
                                   {}};
   message.weir_level_max = context_.config.weir_level_max;
   message.has_full_disk = !context_.directory.write_status().ok();
+  if (message.has_full_disk) {  // its leaderships move, and it may be unable to store that change
+    context_.lease->assure_until(
+        std::min(context_.lease->assured_until(), context_.clock.monotonic()));
+  }
   for (const TopicPartition& name : unfit_) {
     message.unfit.push_back({name.topic, name.partition.value()});
   }
@@ -181,6 +188,7 @@ void NodeLifecycle::shut_down(std::function<void()> done) {
   if (phase_ == Phase::kRunning) {
     phase_ = Phase::kMovingLeaders;
     context_.lease->hold_until(MonotonicTime::max());  // its heartbeats are about to end
+    context_.lease->assure_until(MonotonicTime::max());
     phase_deadline_ = context_.clock.monotonic() + kMovingLeadersMax;
     if (broker_epoch_ == -1) {
       leave_quorum();  // this incarnation has led nothing

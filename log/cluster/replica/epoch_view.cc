@@ -209,6 +209,22 @@ bool EpochView::is_cut_off() const {
   return count_reachable(enough) < enough;
 }
 
+bool EpochView::may_be_deposed() const {
+  const MonotonicTime now = node_.clock.monotonic();
+  const MonotonicTime assured_until = node_.lease->assured_until();
+  if (now <= assured_until) {
+    return false;
+  }
+  // The followers need a moment to learn of a new leader.
+  const MonotonicTime since =
+      std::max(assured_until + (node_.session_timeout / 4), now - node_.session_timeout);
+  const MutexLock lock(isr_mutex_);
+  return !in_sync_followers_.empty() &&
+         std::ranges::none_of(in_sync_followers_, [&](const InSync& follower) {
+           return node_.peers->state(follower.id).last_heard >= since;
+         });
+}
+
 // Without a controller the ISR cannot shrink, so its size alone does not show that a write can be
 // committed.
 Status EpochView::check_min_isr() const {

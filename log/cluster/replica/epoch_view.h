@@ -58,6 +58,7 @@ class EpochView final : public ReplicaView {
   bool is_leader() const override { return role_ == Role::kLeader; }
   bool has_other_replicas() const override { return !is_leader() || has_followers_; }
   bool is_cut_off() const override;
+  bool may_be_deposed() const override;
   bool has_current_high_watermark() const override;
   std::int32_t preferred_read_replica(const std::string& rack, Offset offset) const override;
 

@@ -22,6 +22,9 @@ class ReplicaView : public PartitionView {
   // partition has other replicas, and this is not a leader that hears from enough of them. It can
   // become false again within the epoch, and the other methods ignore it.
   virtual bool is_cut_off() const = 0;
+  // On a leader: whether another node may lead already. The controller may have fenced this one, and
+  // no in-sync follower has fetched from it since.
+  virtual bool may_be_deposed() const = 0;
   // On a leader: whether the high watermark has reached the start of its epoch. Until then, an
   // earlier leader may have committed more.
   virtual bool has_current_high_watermark() const = 0;

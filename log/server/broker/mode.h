@@ -30,6 +30,7 @@ struct Replica {
 
   bool is_leader() const { return view == nullptr || view->is_leader(); }
   bool is_cut_off() const { return view != nullptr && view->is_cut_off(); }
+  bool may_be_deposed() const { return view != nullptr && view->may_be_deposed(); }
   bool has_current_high_watermark() const {
     return view == nullptr || view->has_current_high_watermark();
   }

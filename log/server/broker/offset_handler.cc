@@ -1,6 +1,5 @@
 #include "log/server/broker/offset_handler.h"
 
-#include "log/directory/topic_rules.h"
 #include "log/server/broker/epoch_lookup.h"
 #include "log/server/broker/offset_lookup.h"
 
@@ -87,8 +86,9 @@ void OffsetHandler::list_offsets(const protocol::ListOffsetsRequest& request, Ca
         if (!seen.insert(leader.log).second) {
           return error::kInvalidRequest;  // each repetition could decode a batch
         }
-        // A registry would take an outdated end as proof that a schema does not exist.
-        if (leader.is_cut_off() && topic.name == kSchemasTopic) {
+        // Readers take an end as proof that nothing else is stored: a task that merges its inputs
+        // by time, or a registry that looks for a schema.
+        if (leader.is_cut_off() || leader.may_be_deposed()) {
           return error::kLeaderNotAvailable;
         }
         wait->lookups.push_back(
