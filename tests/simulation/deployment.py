@@ -101,9 +101,10 @@ class Deployment:
     def on_exit(self, service: Service, code: int) -> None:
         """For a process that has ended by itself, or badly."""
         self.on_crash(service)
-        # session_program handles neither an outage nor a signal until it has opened the log.
+        # A program exits if it cannot open the log. Until then, session_program handles no signal.
         is_opening = service.name.startswith("sessions") and "serving" not in service.output()
-        if not (is_opening and (code == -signal.SIGTERM or (code == 1 and self.plan.has_faults()))):
+        met_outage = self.plan.has_faults() and (is_opening or "cannot connect to Kafka" in service.last_words())
+        if not ((is_opening and code == -signal.SIGTERM) or (met_outage and code > 0)):
             self.fail("exit", service.name, f"exit code {code}: {service.last_words()}")
 
     def on_crash(self, service: Service) -> None:
