@@ -2,14 +2,19 @@
 
 import argparse
 import concurrent.futures
+import contextlib
 import dataclasses
+import errno
 import json
 import os
 import queue
 import re
+import shutil
+import socket
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
@@ -57,10 +62,31 @@ class Outcome:
         )
 
 
+@contextlib.contextmanager
+def folder_of(seed: int) -> Iterator[str]:
+    """The same path in every run, because programs hash it. So runs with one seed take turns."""
+    in_memory = os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 4 << 30
+    folder = f"{'/dev/shm' if in_memory else tempfile.gettempdir()}/weir-simulation-{os.getuid()}-{seed}"
+    with socket.socket(socket.AF_UNIX) as lock:  # an abstract name is released with its process
+        while True:
+            try:
+                lock.bind(f"\0{os.path.basename(folder)}")
+                break
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE:
+                    raise
+                time.sleep(0.1)
+        shutil.rmtree(folder, ignore_errors=True)
+        os.mkdir(folder, 0o700)
+        try:
+            yield folder
+        finally:
+            shutil.rmtree(folder)
+
+
 def simulate(plan: Plan, core: int | None = None) -> Outcome:
-    """The environment is fixed and the folder's name has a fixed length, because both move addresses."""
-    scratch = "/dev/shm" if os.access("/dev/shm", os.W_OK) and free_bytes("/dev/shm") > 4 << 30 else None
-    with tempfile.TemporaryDirectory(prefix="weir-simulation-", dir=scratch) as folder:
+    """The environment is fixed, because it moves addresses."""
+    with folder_of(plan.seed) as folder:
         Path(folder, "plan.json").write_text(plan.to_json(), encoding="utf-8")
         variables = {
             "WEIR_BIN_DIR": str(BIN),
@@ -87,11 +113,6 @@ def simulate(plan: Plan, core: int | None = None) -> Outcome:
             return Outcome(plan, Report([Failure("run", "simulator", done.stderr)], log=logs))
         fields = json.loads(Path(folder, "report.json").read_text(encoding="utf-8"))
     return Outcome(plan, Report(**fields | {"failures": [Failure(**failure) for failure in fields["failures"]]}))
-
-
-def free_bytes(folder: str) -> int:
-    status = os.statvfs(folder)
-    return status.f_bavail * status.f_frsize
 
 
 def simulate_all(plans: Iterable[Plan], jobs: int) -> Iterator[Outcome]:
