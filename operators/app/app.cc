@@ -40,7 +40,7 @@ std::unique_ptr<internal::LanesRuntime> lanes_runtime_of(internal::AppCore& core
 class App::Impl {
  public:
   Impl(Topology topology, AppOptions options, Backend& backend, Environment environment)
-      : core_(std::move(topology), std::move(options), backend, environment),
+      : core_(std::move(topology), std::move(options), backend, std::move(environment)),
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
                                                             core_.plan().all_stores())),
         lanes_(lanes_runtime_of(core_, *registry_)),
@@ -264,8 +264,8 @@ void App::Impl::leave() {
 }
 
 App::App(Topology topology, AppOptions options, Backend& backend, Environment environment)
-    : impl_(std::make_unique<Impl>(std::move(topology), std::move(options), backend, environment)) {
-}
+    : impl_(std::make_unique<Impl>(std::move(topology), std::move(options), backend,
+                                   std::move(environment))) {}
 
 App::~App() = default;
 

@@ -114,7 +114,7 @@ class Deployment:
 
     def stop(self, service: Service, may_fail: bool = False) -> None:
         code = service.end(signal.SIGTERM)
-        if code > 0 and may_fail:
+        if may_fail and (code > 0 or code == -signal.SIGTERM):
             self.on_crash(service)
         elif code != 0:
             self.on_exit(service, code)

@@ -79,7 +79,7 @@ class Events:
         time.sleep(0.1)  # until it handles signals
 
     def stop(self, service: Service, event: Event) -> None:
-        """During a fault, a process may report that it could not commit."""
+        """During a fault, a process may be unable to commit, or still wait for its log without handling signals."""
         self.deployment.stop(service, may_fail=self.deployment.plan.has_faults())
 
     def restart(self, service: Service, event: Event) -> None:

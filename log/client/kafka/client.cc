@@ -10,6 +10,7 @@ namespace weir::log::kafka {
 namespace {
 
 constexpr std::int16_t kFindCoordinatorKey = 10;
+constexpr std::int16_t kJoinGroupKey = 11;
 constexpr std::int16_t kTxnOffsetCommitKey = 28;
 
 Properties merged_properties(ClientContext& context, const ClientSpec& spec) {
@@ -255,6 +256,8 @@ void Client::on_request(std::int16_t api_key, int descriptor) {
     lookup_socket_ = descriptor;
   } else if (api_key == kTxnOffsetCommitKey) {
     forget_coordinator_lookup();
+  } else if (api_key == kJoinGroupKey) {
+    has_sent_join_ = true;
   }
 }
 

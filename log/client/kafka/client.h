@@ -91,6 +91,8 @@ class Client {
   void restart_coordinator_lookup();
   void forget_coordinator_lookup();
 
+  bool has_sent_join() const { return has_sent_join_; }
+
   // Runs pending error and delivery callbacks.
   void serve() const { rd_kafka_poll(handle_, 0); }
   // Whether a topic was reported missing or forbidden since the last call.
@@ -129,6 +131,7 @@ class Client {
   std::function<void(const rd_kafka_message_t&)> on_delivery_;
   rd_kafka_t* handle_ = nullptr;
   std::atomic<bool> topic_alert_{false};
+  std::atomic<bool> has_sent_join_{false};
   std::atomic<MonotonicTime> all_down_at_{MonotonicTime::min()};
   std::atomic<int> all_down_repeats_{0};
   Mutex mutex_;

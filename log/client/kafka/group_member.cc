@@ -96,10 +96,10 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
 }
 
 // Before 2.3, destroying a cooperative member between its first JoinGroup and SyncGroup responses
-// fails an assertion in librdkafka.
+// fails an assertion in librdkafka, even if it has lost its member id since.
 bool GroupMember::destroy_may_crash() const {
   return is_cooperative_ && !was_assigned_ && !library_is_at_least(2, 3) &&
-         (!instance_id_.empty() || !library_metadata().member_id.empty());
+         (!instance_id_.empty() || (client_->has_sent_join() && !has_wrong_assignor_));
 }
 
 GroupMember::~GroupMember() {
@@ -110,17 +110,18 @@ GroupMember::~GroupMember() {
     }
     acknowledge();
   };
-  // A cooperative member without partitions closes without leaving, so the next rebalance would wait
-  // for its session to time out. Unsubscribing leaves as soon as a rebalance in progress has ended.
-  const bool leaves = is_cooperative_ && instance_id_.empty();
-  if (leaves) {
-    rd_kafka_unsubscribe(client_->get());
-  }
+  const auto has_events = [this] { return rd_kafka_queue_length(queue_.get()) > 0; };
+  const auto is_listed = [this] { return !library_metadata().member_id.empty(); };
   serve_while([&] {
-    return destroy_may_crash() || rd_kafka_queue_length(queue_.get()) > 0 ||
-           (leaves && !library_metadata().member_id.empty());
+    return has_events() || (destroy_may_crash() && (!instance_id_.empty() || is_listed()));
   });
   bool must_abandon = destroy_may_crash();
+  // A cooperative member without partitions closes without leaving, so the next rebalance would wait
+  // for its session to time out. Unsubscribing leaves as soon as a rebalance in progress has ended.
+  if (is_cooperative_ && instance_id_.empty() && !must_abandon) {
+    rd_kafka_unsubscribe(client_->get());
+    serve_while([&] { return has_events() || is_listed(); });
+  }
 
   QueuePtr closing(rd_kafka_queue_new(client_->get()));
   if (!ErrorPtr(rd_kafka_consumer_close_queue(client_->get(), closing.get()))) {
@@ -128,7 +129,7 @@ GroupMember::~GroupMember() {
     const auto is_open = [this] { return rd_kafka_consumer_closed(client_->get()) == 0; };
     serve_while(is_open);
     // Destroying it now would block until the coordinator responds.
-    must_abandon = must_abandon || is_open();
+    must_abandon = must_abandon || destroy_may_crash() || is_open();
   }
   if (must_abandon) {
     // The handle no longer takes part in the group. Its idle threads end with the process.

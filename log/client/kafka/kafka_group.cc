@@ -148,7 +148,7 @@ Status KafkaGroup::restart_expelled() {
 Status KafkaGroup::restart_unless_replaced(Error fenced) {
   const Result<GroupDescription> group = coordinators_.describe(id_);
   if (!group.ok()) {
-    return is_retriable(group.error().code()) ? group.error() : std::move(fenced);
+    return is_retriable(group.error().code()) ? group.status() : Status(std::move(fenced));
   }
   const bool is_replaced = std::ranges::any_of(group->members, [this](const auto& member) {
     return member.instance_id == options_.instance_id && member.member_id != last_member_id_;
