@@ -6,14 +6,20 @@
 
 #include <weir/runtime/internal/growth_source.h>
 #include <weir/runtime/internal/topic_growth.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
+#include <chrono>
+#include <thread>
 
 namespace weir::cli {
 namespace {
+
+// A pipeline commits at least every two seconds, unless its interval was changed.
+constexpr Duration kTransactionWaitMax = std::chrono::seconds(3);
 
 // The offsets in [from, to) at which the source's only partition has a record.
 Result<std::vector<Offset>> record_offsets(RecordSource& source, Offset from, Offset to) {
@@ -53,12 +59,32 @@ Result<Offset> start_of_last(RecordSource& source, Offset log_start, Offset end,
   return end;
 }
 
+// Most transactions end soon, and then everything that was written before the command is readable.
+Result<Offset> committed_end(Admin& admin, const TopicPartition& partition, PartitionOffsets at,
+                             MonotonicTime deadline) {
+  const Offset end = at.high_watermark;
+  while (at.last_stable < end && system_clock().monotonic() < deadline) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    WEIR_TRY_ASSIGN(at, admin.offsets(partition));
+  }
+  if (at.last_stable < end) {
+    WEIR_WARN(
+        "{} has an open transaction at offset {}, so reading ends there; --follow waits for it, "
+        "and --isolation-level read_uncommitted shows it",
+        partition.to_string(), at.last_stable.value());
+  }
+  return std::min(at.last_stable, end);
+}
+
 Result<ConsumePlan::Range> plan_range(Backend& backend, const TopicPartition& partition,
-                                      const ConsumeOptions& options,
-                                      log::IsolationLevel isolation) {
+                                      const ConsumeOptions& options, log::IsolationLevel isolation,
+                                      MonotonicTime deadline) {
   const bool read_committed = isolation == log::IsolationLevel::kReadCommitted;
   WEIR_TRY_ASSIGN(const PartitionOffsets at, backend.admin().offsets(partition));
   ConsumePlan::Range range{std::nullopt, read_committed ? at.last_stable : at.high_watermark};
+  if (read_committed && !options.follow) {
+    WEIR_TRY_ASSIGN(range.end, committed_end(backend.admin(), partition, at, deadline));
+  }
   if (options.offset) {
     range.start = Offset(*options.offset);
     WEIR_TRY(report::check_offset_in_log(partition, at, *range.start));
@@ -144,6 +170,7 @@ Result<log::ConsumerOptions> consumer_options_of(const ConsumeOptions& options) 
   if (options.isolation_level) {
     settings["isolation.level"] = *options.isolation_level;
   }
+  settings.try_emplace("isolation.level", "read_committed");
   settings.try_emplace("client.id", "weir-consume");
   // A pager may block the output for any length of time.
   settings.try_emplace("max.poll.interval.ms", std::to_string(INT32_MAX));
@@ -164,8 +191,9 @@ Result<ConsumePlan> plan_consume(Backend& backend, const ConsumeOptions& options
   }
   WEIR_TRY_ASSIGN(const auto partitions,
                   report::partitions_of(backend.admin(), options.topic, only));
+  const MonotonicTime deadline = system_clock().monotonic() + kTransactionWaitMax;
   for (const TopicPartition& partition : partitions) {
-    const auto range = plan_range(backend, partition, options, settings.isolation_level);
+    const auto range = plan_range(backend, partition, options, settings.isolation_level, deadline);
     if (range.ok()) {
       plan.ranges.emplace(partition, *range);
     } else if (plan.failure.ok()) {

@@ -145,7 +145,7 @@ void define_consume(CommandLine& line) {
   command.add_option("--max-messages", options.max_messages, "Stop after this many records");
   one_of(command.add_option("--isolation-level", options.isolation_level,
                             "read_committed skips aborted records and stops at an open transaction "
-                            "(default: read_uncommitted)"),
+                            "(default: read_committed)"),
          {"read_uncommitted", "read_committed"});
   command.add_flag("-f,--follow", options.follow, "Wait for new records until interrupted");
   repeatable(command.add_option("--consumer-property,--config", options.config, "Consumer setting"),

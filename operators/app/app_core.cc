@@ -5,6 +5,7 @@
 #include "operators/app/internal_topic_manager.h"
 #include "operators/app/plan_warnings.h"
 #include "operators/commit/expired_offsets.h"
+#include "operators/commit/guarantee.h"
 #include "operators/upgrade/input_repartition.h"
 
 #include <weir/runtime/assert.h>
@@ -77,6 +78,7 @@ Status AppCore::open() {
   WEIR_TRY(topology_.status());
   WEIR_TRY(check_internal_topic_names(plan(), options_));
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
+  adapt_to_log(options_, backend_);
   WEIR_TRY(peers_.open(directory_->process_id(), order_.is_wanted() ? RepartitionOrder::kEventTime
                                                                     : RepartitionOrder::kArrival));
   order_.warn_unordered();

@@ -213,7 +213,7 @@ class AppCore {
   bool all_released() const WEIR_REQUIRES(mutex_);
 
   const Topology topology_;
-  const AppOptions options_;
+  AppOptions options_;  // constant after open()
   const MemoryBudget::Limit memory_limit_{options_.memory_max_bytes};
   const SerdeEnvironment serdes_{options_.schema_registry, options_.serde_settings};
   SerdeOutages serde_outages_;

@@ -48,7 +48,7 @@ TaskManager::TaskManager(AppCore& core, StoreRegistry& registry, TaskSampler& sa
                                                      core.options().num_stream_threads);
 }
 
-Status TaskManager::create(const TaskSpec& spec, RecordSink& sink, bool omits_values) {
+Status TaskManager::create(const TaskSpec& spec, Committer& sink, bool omits_values) {
   const AppOptions& options = core_.options();
   TaskParts parts{
       .plan = &core_.plan(),
@@ -62,7 +62,7 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink, bool omits_va
       .global_stores = core_.global_stores(),
       .idle_advance_ms = options.idle_advance_ms,
       .timestamp_after_max_ms = options.timestamp_after_max_ms,
-      .exposes_aborted_output = !is_exactly_once(options),
+      .exposes_aborted_output = !sink.is_atomic(),
       .commit_interval_ms =
           std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),
       .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr,
@@ -72,7 +72,8 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink, bool omits_va
       .place = {.partition = spec.id.partition, .keys = &core_.key_samples()},
       .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
       .warnings = &core_.task_warnings(),
-      .allows_pauses = core_.allows_pauses()};
+      .allows_pauses = core_.allows_pauses(),
+      .fatal_letters = fatal_letters_.get()};
   Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
   for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
     WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));
@@ -91,7 +92,13 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink, bool omits_va
   return {};
 }
 
-Status TaskManager::create(std::span<const TaskSpec* const> specs, RecordSink& sink) {
+Status TaskManager::create(std::span<const TaskSpec* const> specs, Committer& sink) {
+  const AppOptions& options = core_.options();
+  if (fatal_letters_ == nullptr && !options.dead_letter_topic.empty() && sink.is_atomic() &&
+      !is_exactly_once(options)) {
+    WEIR_TRY_ASSIGN(auto plain, core_.backend().make_sink({.client_id = options.application_id}));
+    fatal_letters_ = std::make_unique<Committer>(std::move(plain));
+  }
   std::map<std::size_t, bool> omits_values;  // by sub-topology, since it describes the whole group
   for (const TaskSpec* spec : specs) {
     if (std::ranges::count(running_, spec, &Owned::spec) == 0) {
@@ -227,6 +234,9 @@ void TaskManager::roll_back() {
 }
 
 void TaskManager::close() {
+  if (fatal_letters_ != nullptr) {
+    fatal_letters_->flush_plain().ignore("the record that stopped the task is read again");
+  }
   destroy_all(restoring_, Stores::kClose);
   destroy_all(running_, Stores::kClose);
 }

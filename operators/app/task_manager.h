@@ -30,7 +30,7 @@ class TaskManager {
   // Creates the tasks that do not exist yet and begins to restore their stores. A task whose store
   // another thread still holds is left for a later call. The specs and `sink` outlive the tasks.
   // Requires: !is_restoring().
-  Status create(std::span<const TaskSpec* const> specs, RecordSink& sink);
+  Status create(std::span<const TaskSpec* const> specs, Committer& sink);
   bool is_restoring() const { return !restoring_.empty(); }
   // Returns true when the stores of the new tasks are ready.
   Result<bool> restore(Duration timeout);
@@ -72,7 +72,7 @@ class TaskManager {
   };
   enum class Stores { kKeep, kRollBack, kClose };
 
-  Status create(const TaskSpec& spec, RecordSink& sink, bool omits_values);
+  Status create(const TaskSpec& spec, Committer& sink, bool omits_values);
   void register_metrics(Owned& owned);
   void report_progress();
   void destroy(Owned& owned, Stores stores);
@@ -83,6 +83,7 @@ class TaskManager {
   StoreRegistry& registry_;
   TaskSampler& sampler_;
   CacheBudget cache_budget_;
+  std::unique_ptr<Committer> fatal_letters_;  // see TaskParts; null if it is not needed
   std::vector<Owned> running_;
   std::vector<Owned> restoring_;
   std::vector<Task*> tasks_;             // of running_

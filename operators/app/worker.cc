@@ -374,8 +374,8 @@ Status Worker::process(Duration timeout) {
   const MonotonicTime now = core_.now();
   release_pacer_.observe(pacer_.processed_total(), now);
   core_.time_monitor().observe(tasks_.tasks());
-  const bool commits =
-      tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
+  const bool commits = tasks_.wants_commit() || committer_->wants_commit() ||
+                       (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
   WEIR_TRY(commits ? commit() : publish_output_early());
   // The error may recur once the records are fetched again, or a store has loaded the same key.
   if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&

@@ -6,9 +6,21 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 #include <utility>
 
 namespace weir::internal {
+namespace {
+
+// A rebalance has two rounds, and another member may join right after it.
+constexpr int kRepeatsMax = 6;
+// The new generation is already on its way when the old one is refused.
+constexpr Duration kRemoteGenerationWait = std::chrono::seconds(5);
+constexpr Duration kLocalGenerationWait = std::chrono::milliseconds(250);
+constexpr Duration kGenerationPoll = std::chrono::milliseconds(2);
+
+}  // namespace
 
 Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& group,
                                                    Options options) {
@@ -16,7 +28,10 @@ Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& grou
   committer->schemas_ = std::make_unique<SchemaArchive>(backend, options.replication_factor);
   committer->group_ = &group;
   committer->is_member_ = options.is_member;
-  committer->flushes_first_ = backend.is_shared();
+  committer->is_remote_ = backend.is_shared();
+  if (options.is_member && backend.is_shared() && options.repeat_bytes_max > 0) {
+    committer->sent_.emplace(options.repeat_bytes_max);
+  }
   if (!options.producer.transactional_id.empty()) {
     WEIR_TRY(committer->open_transactional(backend, options));
   }
@@ -42,9 +57,11 @@ Status Committer::open_transactional(Backend& backend, const Options& options) {
       created.error().code() != Errc::kUnsupported) {
     return created;
   }
-  WEIR_WARN(
-      "this log has no transactions, so state can count a record twice after a crash client={}",
-      options.producer.client_id);
+  if (options.has_state) {
+    WEIR_WARN(
+        "this log has no transactions, so state can count a record twice after a crash client={}",
+        options.producer.client_id);
+  }
   transactional_.reset();
   return {};
 }
@@ -108,10 +125,14 @@ Status Committer::send(SinkTopic topic, PartitionId partition, std::span<const R
                    "session.timeout.ms and max.poll.interval.ms");
     }
     has_plain_records_ = true;
-  } else {
-    WEIR_TRY(begin());
+    return plain_->send(route.topic.handle, partition, records);
   }
-  return route.producer->send(route.topic.handle, partition, records);
+  WEIR_TRY(begin());
+  if (sent_.has_value()) {
+    sent_->add(topic, partition, records);
+  }
+  Status sent = transactional_->send(route.topic.handle, partition, records);
+  return sent.ok() ? Status() : repeat_after(std::move(sent).error(), {});
 }
 
 Status Committer::flush_producer(RecordSink& producer, std::vector<FlushedPartition>& flushed) {
@@ -223,26 +244,102 @@ Status Committer::commit(std::span<StoreLifecycle* const> stores,
     WEIR_TRY(store->write_changelog());
   }
   std::vector<FlushedPartition> flushed;
-  // Stores need the end offsets of their changelogs, and a member needs its newest generation.
-  if (has_changes || flushes_first_) {
-    WEIR_TRY_ASSIGN(flushed, flush());
+  WEIR_TRY(flush_plain(flushed));  // first, because a repeat does not send these again
+  for (const std::size_t plain_count = flushed.size();; flushed.resize(plain_count)) {
+    // Stores need the end offsets of their changelogs, and a member needs its newest generation.
+    Status done = is_open() && (has_changes || is_remote_)
+                      ? flush_producer(*transactional_, flushed)
+                      : Status();
+    GroupMetadata member;
+    if (done.ok()) {
+      member = group_ != nullptr ? group_->metadata() : GroupMetadata();
+      done = try_commit(offsets, member);
+    }
+    if (done.ok()) {
+      break;
+    }
+    WEIR_TRY(repeat_after(std::move(done).error(), member));
   }
-  WEIR_TRY(send_offsets(offsets, group_ != nullptr ? group_->metadata() : GroupMetadata()));
-  WEIR_ASSERT(!has_plain_records_);
-  WEIR_TRY(end(true));
-  WEIR_ASSERT(state_ == State::kIdle);
+  WEIR_ASSERT(state_ == State::kIdle && !has_plain_records_);
+  forget_sent();
   for (StoreLifecycle* store : stores) {
     WEIR_TRY(store->promote(flushed));
   }
   return {};
 }
 
+Status Committer::try_commit(std::span<const PartitionOffset> offsets,
+                             const GroupMetadata& member) {
+  Status sent = send_offsets(offsets, member);
+  // Unlike librdkafka, the embedded log accepts the offsets again without an abort.
+  if (!sent.ok() && sent.error().code() == Errc::kFenced && is_member_ && !is_remote_ &&
+      await_next_generation(member)) {
+    sent = send_offsets(offsets, group_->metadata());
+  }
+  WEIR_TRY(std::move(sent));
+  return end(true).status();
+}
+
+// Aborts the transaction and sends its records in a new one, or else returns `error`. `member` is
+// the identity that the offsets were sent with; it is empty if the error came before them.
+Status Committer::repeat_after(Error error, const GroupMetadata& member) {
+  const bool is_refused = error.code() == Errc::kFenced && member.generation >= 0;
+  // The abort gives a producer whose id has expired a new one.
+  const bool may_be_expired = error.code() == Errc::kInvalidTxnState && repeats_ == 0;
+  if (!(is_refused || may_be_expired) || !is_open() || !sent_.has_value() ||
+      !sent_->is_complete() || ++repeats_ > kRepeatsMax ||
+      group_->assured_time() <= Duration::zero()) {
+    return error;
+  }
+  if (!end_transaction(false).ok() || (is_refused && !await_next_generation(member))) {
+    return error;
+  }
+  WEIR_INFO("a transaction was aborted and is sent again transactional_id={} cause=\"{}\"",
+            transactional_id_, error.to_string());
+  WEIR_TRY(begin());
+  for (const SentRecords::Batch& batch : sent_->batches()) {
+    WEIR_TRY(
+        transactional_->send(routes_[batch.topic].topic.handle, batch.partition, batch.records));
+  }
+  return {};
+}
+
+// A member keeps its partitions through a new generation, because it gives them up only in a poll.
+bool Committer::await_next_generation(const GroupMetadata& refused) {
+  const MonotonicTime deadline =
+      system_clock().monotonic() + (is_remote_ ? kRemoteGenerationWait : kLocalGenerationWait);
+  for (;; std::this_thread::sleep_for(kGenerationPoll)) {
+    const GroupMetadata member = group_->metadata();
+    if (member.member_id != refused.member_id || member.generation < 0 ||
+        group_->assured_time() <= Duration::zero()) {
+      return false;
+    }
+    if (member.generation != refused.generation || system_clock().monotonic() >= deadline) {
+      return member.generation != refused.generation;
+    }
+  }
+}
+
+void Committer::forget_sent() {
+  repeats_ = 0;
+  if (sent_.has_value()) {
+    sent_->clear();
+  }
+}
+
 Result<bool> Committer::settle() {
+  forget_sent();
   // Delivers the dead-letter record of a failed task, and clears the producer's error.
   flush_plain().ignore("the input records are not committed and are reprocessed");
   WEIR_TRY_ASSIGN(const TransactionOutcome outcome, end_transaction(is_undecided()));
   WEIR_ASSERT(state_ == State::kIdle);
   return outcome == TransactionOutcome::kCommitted;
+}
+
+bool may_have_transactions(Backend& backend) {
+  const Result<std::unique_ptr<RecordSink>> sink = backend.make_sink({});
+  const Status begun = sink.ok() ? (*sink)->begin() : Status();  // it has no transactional id
+  return begun.ok() || begun.error().code() != Errc::kUnsupported;
 }
 
 Status fence_producer(Backend& backend, const std::string& transactional_id) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/commit/schema_archive.h"
+#include "operators/commit/sent_records.h"
 #include "operators/commit/store_lifecycle.h"
 
 #include <weir/runtime/backend.h>
@@ -30,6 +31,10 @@ inline bool is_fence(Errc code) {
 // transactional producer, offsets are committed through the group. Schemas that the records may
 // refer to are recorded before the records are sent.
 //
+// A rebalance refuses the offsets of a member that has yet to learn the new generation, and an idle
+// producer's id expires. If the member still has its partitions, commit() then repeats the
+// transaction, so that its owner need not process the input again.
+//
 // Errors:    after any error, call settle() until it succeeds before sending anything else.
 // Threading: confined to one thread at a time.
 class Committer final : public RecordSink, public KeyedSink {
@@ -40,11 +45,14 @@ class Committer final : public RecordSink, public KeyedSink {
     TopicFilter joins = {};  // the topics that join the transaction; empty: all
     // If false, a backend that does not implement transactions is used without them.
     bool requires_transactions = true;
+    bool has_state = true;  // which is not exact then, and so deserves a warning
     // The group was joined: offsets are refused while it has no generation, because Kafka would
     // accept them from anyone.
     bool is_member = false;
     // Of __weir_plans, if a schema has to be recorded before that topic exists.
     std::int32_t replication_factor = -1;
+    // A remote transaction is repeated from copies of its records. A larger one fails instead.
+    std::size_t repeat_bytes_max = 0;
   };
 
   // Fences the previous user of the transactional id and aborts its open transaction. `group`
@@ -68,6 +76,10 @@ class Committer final : public RecordSink, public KeyedSink {
   bool has_plain_records() const { return has_plain_records_; }
   // Delivers those records without a commit.
   Status flush_plain();
+  // Whether every record is part of a transaction.
+  bool is_atomic() const { return plain_ == nullptr; }
+  // The transaction will soon be too large to be repeated.
+  bool wants_commit() const { return sent_.has_value() && sent_->is_half_full(); }
   bool is_open() const { return state_ == State::kOpen; }
   bool is_undecided() const { return state_ == State::kUndecided; }
   // A newer producer has the transactional id.
@@ -99,6 +111,10 @@ class Committer final : public RecordSink, public KeyedSink {
   Status open_transactional(Backend& backend, const Options& options);
   Status flush_plain(std::vector<FlushedPartition>& flushed);
   Status flush_producer(RecordSink& producer, std::vector<FlushedPartition>& flushed);
+  Status try_commit(std::span<const PartitionOffset> offsets, const GroupMetadata& member);
+  Status repeat_after(Error error, const GroupMetadata& member);
+  bool await_next_generation(const GroupMetadata& refused);
+  void forget_sent();
   Result<TransactionOutcome> end_transaction(bool commit);
   Error fenced_error() const;
 
@@ -110,11 +126,16 @@ class Committer final : public RecordSink, public KeyedSink {
   TopicFilter joins_;
   std::vector<Route> routes_;                                  // by handle
   std::map<std::pair<std::string, bool>, SinkTopic> handles_;  // by name and whether it is keyed
+  std::optional<SentRecords> sent_;  // nullopt: no transaction is repeated
+  int repeats_ = 0;                  // of this transaction
   State state_ = State::kIdle;
   bool is_member_ = false;
-  bool flushes_first_ = false;
+  bool is_remote_ = false;
   bool has_plain_records_ = false;  // since the last flush
 };
+
+// False if the sinks of the backend say that they have no transactions. Nothing is written.
+bool may_have_transactions(Backend& backend);
 
 // Fences a transactional id, which aborts its open transaction.
 Status fence_producer(Backend& backend, const std::string& transactional_id);

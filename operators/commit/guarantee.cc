@@ -1,9 +1,19 @@
 #include "operators/commit/guarantee.h"
 
+#include <weir/runtime/memory_budget.h>
+
+#include <algorithm>
 #include <set>
 #include <utility>
 
 namespace weir::internal {
+
+void adapt_to_log(AppOptions& options, Backend& backend) {
+  if (!is_exactly_once(options) && !may_have_transactions(backend)) {
+    options.processing_guarantee = "at_least_once";
+    options.isolation_level = "read_uncommitted";
+  }
+}
 
 bool threads_commit_early(const Plan& plan, const AppOptions& options) {
   // A commit empties the record caches, which a chosen interval is meant to fill.
@@ -11,7 +21,7 @@ bool threads_commit_early(const Plan& plan, const AppOptions& options) {
     return lanes_commit_early(options);
   }
   return options.early_commit != "never" &&
-         (!plan.repartition_topics.empty() || is_exactly_once(options));
+         (!plan.repartition_topics.empty() || commits_output(options));
 }
 
 bool lanes_commit_early(const AppOptions& options) {
@@ -27,7 +37,13 @@ Committer::Options committer_options(const Plan& plan, const AppOptions& options
                                          .transactional_id = transactional_id,
                                          .transaction_timeout = std::chrono::milliseconds(
                                              options.transaction_timeout_ms)}};
-  if (is_exactly_once(options)) {
+  result.requires_transactions = is_exactly_once(options);
+  result.has_state = !plan.stores.empty() || !plan.repartition_topics.empty();
+  result.repeat_bytes_max =
+      std::clamp<std::size_t>(MemoryBudget::process().share(MemoryUse::kProduce) /
+                                  (2 * static_cast<std::size_t>(options.num_stream_threads)),
+                              1U << 20U, 128U << 20U);
+  if (commits_output(options)) {
     return result;
   }
   std::set<std::string> internal;
@@ -44,7 +60,6 @@ Committer::Options committer_options(const Plan& plan, const AppOptions& options
   result.joins = [topics = std::move(internal)](const std::string& topic) {
     return topics.contains(topic);
   };
-  result.requires_transactions = false;
   return result;
 }
 

@@ -525,6 +525,9 @@ Result<std::unique_ptr<SessionProcessor>> open_sessions(Backend& backend, const 
                                                         SessionProcessorOptions options,
                                                         SessionHandlers handlers,
                                                         SessionHost host) {
+  if (options.isolation_level == "read_committed" && !may_have_transactions(backend)) {
+    options.isolation_level = "read_uncommitted";  // it need not know a last stable offset
+  }
   auto processor = std::make_unique<SessionProcessorImpl>(backend, clock, std::move(options),
                                                           std::move(handlers), std::move(host));
   WEIR_TRY(processor->start());

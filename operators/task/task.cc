@@ -134,13 +134,14 @@ Result<std::unique_ptr<Task>> Task::make(TaskParts parts) {
   return task;
 }
 
-Result<std::unique_ptr<SinkBuffer>> Task::make_sink(const std::string& topic_on_log) {
-  Result<KeyedTopic> info = KeyedTopic::open(*parts_.sink, topic_on_log);
+Result<std::unique_ptr<SinkBuffer>> Task::make_sink(RecordSink& sink,
+                                                    const std::string& topic_on_log) {
+  Result<KeyedTopic> info = KeyedTopic::open(sink, topic_on_log);
   if (!info.ok()) {
     return std::move(info).error().with_context(
         fmt::format("output topic '{}' (create it before the application starts)", topic_on_log));
   }
-  return std::make_unique<SinkBuffer>(*parts_.sink, topic_on_log, info->info(), context_,
+  return std::make_unique<SinkBuffer>(sink, topic_on_log, info->info(), context_,
                                       parts_.sink_records_max);
 }
 
@@ -171,7 +172,7 @@ Status Task::build() {
   make_order();
   for (const std::string& topic : plan.sub_topologies[parts_.id.sub_topology].sink_topics) {
     WEIR_TRY_ASSIGN(std::unique_ptr<SinkBuffer> sink,
-                    make_sink(topic_on_log(plan, parts_.application_id, topic)));
+                    make_sink(*parts_.sink, topic_on_log(plan, parts_.application_id, topic)));
     if (order_ != nullptr && parts_.order->topics.contains(topic)) {
       sink->set_stamper(order_->stamper());
     }
@@ -183,9 +184,12 @@ Status Task::build() {
   dynamic_sinks_ = std::make_unique<DynamicSinks>(*parts_.sink, context_, parts_.sink_records_max);
   if (const std::string& topic = parts_.errors.dead_letter_topic; !topic.empty()) {
     // Not shared with an output of the same topic: a dead letter arises while that one is written.
-    WEIR_TRY_ASSIGN(dead_letters_, make_sink(topic));
+    WEIR_TRY_ASSIGN(dead_letters_, make_sink(*parts_.sink, topic));
+    if (parts_.fatal_letters != nullptr) {
+      WEIR_TRY_ASSIGN(fatal_letters_, make_sink(*parts_.fatal_letters, topic));
+    }
   }
-  context_.set_error_policies(parts_.errors, dead_letters_.get());
+  context_.set_error_policies(parts_.errors, dead_letters_.get(), fatal_letters_.get());
   for (state::KeyValueStore* store : parts_.stores) {
     caches_.push_back(std::make_unique<StoreCache>(*store, context_, *parts_.cache_budget));
   }

@@ -64,6 +64,8 @@ struct TaskParts {
   std::optional<std::int64_t> ahead_max_ms = {};
   TaskWarnings* warnings = nullptr;  // null: none are logged
   bool allows_pauses = true;         // every possible next owner can continue a paused release
+  // Takes the dead letter of a record that stops the task, whose transaction is aborted. Null: `sink`.
+  RecordSink* fatal_letters = nullptr;
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.
@@ -238,7 +240,7 @@ class Task final : private ProcessorHost {
 
   explicit Task(TaskParts parts);
   Status build();
-  Result<std::unique_ptr<SinkBuffer>> make_sink(const std::string& topic_on_log);
+  Result<std::unique_ptr<SinkBuffer>> make_sink(RecordSink& sink, const std::string& topic_on_log);
   void make_order();
   void make_nodes();
   Status prepare_outputs();
@@ -331,7 +333,8 @@ class Task final : private ProcessorHost {
   std::vector<Source> sources_;
   std::map<std::string, std::unique_ptr<SinkBuffer>, std::less<>> sinks_;  // by the plan's names
   std::unique_ptr<DynamicSinks> dynamic_sinks_;
-  std::unique_ptr<SinkBuffer> dead_letters_;  // null without a topic for them
+  std::unique_ptr<SinkBuffer> dead_letters_;   // null without a topic for them
+  std::unique_ptr<SinkBuffer> fatal_letters_;  // null without TaskParts::fatal_letters
   std::string task_id_;
   SerdeRetry retry_;
   PunctuationQueue stream_punctuations_;

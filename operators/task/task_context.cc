@@ -220,7 +220,9 @@ void TaskContext::write_dead_letter(ErrorStage stage, const Error& error, const 
               ByteView(std::to_string(flow.record.partition.value())));
   headers.add("__streams.errors.offset", ByteView(std::to_string(flow.record.offset.value())));
 
-  std::string& out = dead_letters_->bytes();
+  const bool is_fatal = response(stage) == ErrorResponse::kFail;
+  SinkBuffer& letters = is_fatal ? *fatal_letters_ : *dead_letters_;
+  std::string& out = letters.bytes();
   SinkMark mark{.begin = out.size()};
   if (has_record) {
     out.append(flow.source->key.view_or_empty());
@@ -233,10 +235,10 @@ void TaskContext::write_dead_letter(ErrorStage stage, const Error& error, const 
     mark.key_is_null = true;
     mark.value_is_null = true;
   }
-  dead_letters_->add(mark, has_record ? flow.source->timestamp : flow.record.timestamp,
-                     headers.view(), flow);
-  if (response(stage) == ErrorResponse::kFail) {
-    dead_letters_->flush();  // nothing else will: the task stops here
+  letters.add(mark, has_record ? flow.source->timestamp : flow.record.timestamp, headers.view(),
+              flow);
+  if (is_fatal) {
+    letters.flush();  // nothing else will: the task stops here
   }
 }
 

@@ -85,6 +85,21 @@ def transaction_timeout(rig):
     rig.wait_until(lambda: list(rig.data.glob("log/t-0/*.txnindex")))
 
 
+def open_transaction_warning(rig):
+    client = create(rig)
+    assert client.produce(batch(b"committed")) == 0
+    rig.spawn(Path(BIN, "weir"), "--bootstrap-server", rig.address, "consume", "t", "--follow")
+    rig.wait_until(lambda: "committed" in rig.output())
+    producer = client.init_producer("tx")
+    assert client.add_partition("tx", producer) == 0
+    assert client.produce(batch(b"uncommitted", producer, 0, True), "tx") == 0
+    rig.wait_until(lambda: re.search("waits for an open transaction.* partition=t-0 offset=1 ", rig.output()))
+    assert rig.spawn(Path(BIN, "weir"), "--bootstrap-server", rig.address, "consume", "t").wait() == 0
+    assert "t-0 has an open transaction at offset 1" in rig.output()
+    assert client.end_transaction("tx", producer, False) == 0
+    assert rig.weir("consume", "t") == "committed\n"
+
+
 def transactional_id_expiry(rig):
     client = rig.client()
     client.init_producer("unused-id")
@@ -393,6 +408,7 @@ SERVER = [
     (fetch_wait, {}),
 ]
 SLOW_SERVER = [
+    (open_transaction_warning, {}),
     (offset_expiry, {"offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 500}),
 ]
 CONNECTIONS = [

@@ -1,4 +1,5 @@
 #include "tests/operators/support/embedded_log_world.h"
+#include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
 #include <weir/operators/session.h>
@@ -23,8 +24,8 @@ constexpr Topic<std::string, std::string> kOut{"out"};
 class EndHookSink final : public RecordSink {
  public:
   using Hook = std::function<Result<TransactionOutcome>(RecordSink&, bool commit)>;
-  EndHookSink(std::unique_ptr<RecordSink> inner, const Hook& hook)
-      : inner_(std::move(inner)), hook_(hook) {}
+  EndHookSink(std::unique_ptr<RecordSink> inner, const Hook& hook, bool has_transactions)
+      : inner_(std::move(inner)), hook_(hook), has_transactions_(has_transactions) {}
   Result<SinkTopicInfo> open_topic(const std::string& name) override {
     return inner_->open_topic(name);
   }
@@ -35,7 +36,9 @@ class EndHookSink final : public RecordSink {
     return inner_->send(topic, partition, records);
   }
   Result<std::vector<FlushedPartition>> flush() override { return inner_->flush(); }
-  Status begin() override { return inner_->begin(); }
+  Status begin() override {
+    return has_transactions_ ? inner_->begin() : Error(Errc::kUnsupported, "no transactions");
+  }
   Status send_offsets(std::span<const PartitionOffset> offsets,
                       const GroupMetadata& group) override {
     return inner_->send_offsets(offsets, group);
@@ -47,12 +50,16 @@ class EndHookSink final : public RecordSink {
  private:
   std::unique_ptr<RecordSink> inner_;
   const Hook& hook_;
+  const bool has_transactions_;
 };
 
 class Guarantees : public ::testing::TestWithParam<std::string>, public Backend {
  public:
   Admin& admin() override { return world_.embedded->admin(); }
   Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
+    if (options.read_committed && !has_transactions_) {
+      return Error(Errc::kUnsupported, "no transactions");
+    }
     return world_.embedded->make_source(options);
   }
   Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
@@ -60,7 +67,8 @@ class Guarantees : public ::testing::TestWithParam<std::string>, public Backend 
   }
   Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
     WEIR_TRY_ASSIGN(auto inner, world_.embedded->make_sink(options));
-    return std::unique_ptr<RecordSink>(std::make_unique<EndHookSink>(std::move(inner), on_end_));
+    return std::unique_ptr<RecordSink>(
+        std::make_unique<EndHookSink>(std::move(inner), on_end_, has_transactions_));
   }
 
  protected:
@@ -73,6 +81,7 @@ class Guarantees : public ::testing::TestWithParam<std::string>, public Backend 
   }
 
   static bool is_exactly_once() { return GetParam() == "exactly_once_v2"; }
+  static bool repeats_output() { return GetParam() == "at_least_once"; }
   static void send(RecordSink& sink, const Texts& lines) {
     const SinkTopic topic = sink.open_topic("lines").value().handle;
     for (const std::string& line : lines) {
@@ -136,6 +145,7 @@ class Guarantees : public ::testing::TestWithParam<std::string>, public Backend 
 
   EmbeddedLogWorld world_;
   EndHookSink::Hook on_end_;
+  bool has_transactions_ = true;
   AppOptions options_ = world_.options();
 };
 
@@ -164,7 +174,7 @@ TEST_P(Guarantees, OnlyOutputsRepeatAfterACrashInACommit) {
   app = start(count_and_copy());
 
   EXPECT_EQ(drained_counts(*app), (Counts{{"a", 2}, {"b", 1}}));
-  if (is_exactly_once()) {
+  if (!repeats_output()) {
     EXPECT_THAT(committed_keys("out"), ElementsAre("a", "a", "b"));
   } else {
     EXPECT_THAT(committed_keys("out"), ElementsAre("a", "a", "b", "a", "b"));
@@ -262,6 +272,32 @@ Topology lanes_then_count() {
   return std::move(builder).build();
 }
 
+TEST_P(Guarantees, AbortedInputDoesNotCountByDefault) {
+  produce_in_transaction({"aborted"}, false);
+  produce_in_transaction({"kept"}, true);
+
+  EXPECT_EQ(drained_counts(*start(word_count())), (Counts{{"kept", 1}}));
+  options_.application_id = "lanes";
+  EXPECT_EQ(drained_counts(*start(lanes_then_count())), (Counts{{"kept1", 1}}));
+}
+
+TEST_P(Guarantees, AnOpenTransactionThatHoldsBackInputIsNamed) {
+  produce({"a"});
+  const auto feed = make_sink({.client_id = {}, .transactional_id = "feed"}).value();
+  ASSERT_TRUE(succeeds(feed->begin()));
+  send(*feed, {"b"});
+  const testing::CapturedLog log;
+  const auto app = start(word_count());
+  EXPECT_EQ(drained_counts(*app), (Counts{{"a", 1}}));
+  EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("open transaction")));
+
+  world_.clock.advance(seconds(11));
+  step(*app, 3);
+
+  EXPECT_THAT(log.text(),
+              ::testing::ContainsRegex("open transaction.* partition=lines-0 offset=1 "));
+}
+
 TEST_P(Guarantees, IsolationLevelDecidesWhetherAbortedInputCounts) {
   produce_in_transaction({"aborted"}, false);
   produce_in_transaction({"kept"}, true);
@@ -298,7 +334,18 @@ TEST_P(Guarantees, DeadLetterRecordsFollowTheGuarantee) {
   crash_in_commit(start(topology));
 
   EXPECT_EQ(drained_counts(*start(topology)), Counts());
-  EXPECT_EQ(committed_keys("dead").size(), is_exactly_once() ? 1U : 2U);
+  EXPECT_EQ(committed_keys("dead").size(), repeats_output() ? 2U : 1U);
+}
+
+TEST_P(Guarantees, TheLetterOfARecordThatStopsTheTaskIsAbortedOnlyUnderExactlyOnce) {
+  options_.dead_letter_topic = "dead";
+  produce({"bad"});
+  const auto app =
+      start(count_and_copy([](const std::string& line) { throw std::runtime_error(line); }));
+
+  EXPECT_FALSE(drain(world_, *app).ok());
+
+  EXPECT_EQ(committed_keys("dead"), is_exactly_once() ? Texts() : Texts{"bad"});
 }
 
 // The results of one commit take longer than transaction.timeout.ms to leave the cache.
@@ -382,6 +429,22 @@ TEST_P(Guarantees, OnlyExactlyOnceRequiresABackendWithTransactions) {
   }
 }
 
+// Such a backend need not know what read_committed means.
+TEST_P(Guarantees, ABackendWithoutTransactionsIsReadUncommitted) {
+  has_transactions_ = false;
+  produce({"a"});
+  StreamBuilder builder;
+  builder.from(kLines).to(kOut);
+  const testing::CapturedLog log;
+  const auto app = world_.make_app(std::move(builder).build(), options_);
+
+  const Status started = app->start();
+  ASSERT_EQ((started.ok() ? drain(world_, *app) : started).ok(), !is_exactly_once());
+
+  EXPECT_EQ(committed_keys("out"), is_exactly_once() ? Texts() : Texts{"a"});
+  EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("count a record twice")));
+}
+
 class Closing final : public Processor<std::string, std::string> {
  public:
   explicit Closing(int& closes) : closes_(closes) {}
@@ -412,7 +475,8 @@ TEST_P(Guarantees, ProcessorCloseRunsOnceAndIsCommittedOnlyByACleanStop) {
   EXPECT_THAT(committed_keys("out"), ElementsAre("2"));
 }
 
-INSTANTIATE_TEST_SUITE_P(Both, Guarantees, ::testing::Values("at_least_once", "exactly_once_v2"));
+INSTANTIATE_TEST_SUITE_P(All, Guarantees,
+                         ::testing::Values("auto", "at_least_once", "exactly_once_v2"));
 
 }  // namespace
 }  // namespace weir::test::guarantees_test

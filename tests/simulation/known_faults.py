@@ -21,11 +21,6 @@ def follows_from(message: str, failure: Failure, plan: Plan, report: Report) -> 
     )
 
 
-def refused_commit(failure: Failure, plan: Plan, report: Report) -> bool:
-    """A rebalance refuses a commit, and its input is processed again."""
-    return follows_from("Specified group generation id is not valid", failure, plan, report)
-
-
 def fenced_after_growth(failure: Failure, plan: Plan, report: Report) -> bool:
     """After a growth, an instance that changes its subscription is fenced as if it had died."""
     return plan.has("grow") and follows_from("fenced by a newer instance", failure, plan, report)
@@ -37,16 +32,6 @@ def static_member_after_growth(failure: Failure, plan: Plan, report: Report) -> 
         plan.has("grow")
         and plan.setting("sessions", "group.instance.id") is not None
         and follows_from("partitions were lost", failure, plan, report)
-    )
-
-
-def expired_transactional_id(failure: Failure, plan: Plan, report: Report) -> bool:
-    """A producer whose transactional id has expired is used again and again. Sessions do so without a message."""
-    if (failure.kind, failure.subject) == ("stall", "sessions"):
-        return plan.setting("server", "transactional.id.expiration.ms") is not None
-    return (
-        failure.kind in ("stall", "silent", "warning", "repeat")
-        and "not currently assigned to its transactional id" in report.log
     )
 
 
@@ -63,10 +48,8 @@ def stale_producer_refused(failure: Failure, plan: Plan, report: Report) -> bool
 
 
 KNOWN: list[Callable[[Failure, Plan, Report], bool]] = [
-    refused_commit,
     fenced_after_growth,
     static_member_after_growth,
-    expired_transactional_id,
     silent_wait_for_dead_member,
     stale_producer_refused,
 ]

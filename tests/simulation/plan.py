@@ -144,6 +144,7 @@ CHOICES: dict[str, list[Settings]] = {
     "weir": [{"linger.ms": 50}, {"transactional.id": "feeder"}],
     "pipeline": [
         *GROUP_CHOICES,
+        {"processing.guarantee": "at_least_once"},
         {"num.stream.threads": 2},
         {"commit.interval.ms": 1000},
         {"num.standby.replicas": 1},

@@ -25,7 +25,6 @@ class Workload:
     name = ""
     groups: tuple[str, ...] = ()
     input_form = "string"
-    reads_committed = False
     may_warn: tuple[str, ...] = ()  # texts of warnings that its program or its input calls for
 
     def __init__(self, plan: Plan, servers: Servers) -> None:
@@ -48,7 +47,7 @@ class Workload:
         self.instances[0].start()
         time.sleep(0.3)  # in a directory, the producer must not be the holder, because it is never killed
         settings = dict(self.plan.settings.get(self.plan.producer, {}))
-        if self.plan.has_faults() or not self.reads_committed:  # it aborts some transactions, and repeats few
+        if self.plan.has_faults():  # it aborts some transactions, and repeats few
             settings.pop("transactional.id", None)
         self.feeder = Feeder(self.name, self.servers, self.plan.producer, settings)
 
@@ -137,8 +136,13 @@ class Pipeline(Workload):
         """One by one, because the results are promised for the order of storage across all partitions."""
         end = round(min(share, 1) * len(self.model["inputs"]))
         for record in self.model["inputs"][self.fed : end]:
+            if self.feeder.is_transactional and self.rng.random() < 0.2:
+                self.feeder.send([record], self.input_form, aborts=True)
             self.feeder.send([record], self.input_form)
         self.fed = end
+
+    def is_exactly_once(self) -> bool:
+        return self.settings.get("processing.guarantee") != "at_least_once"
 
     def growable_topics(self) -> list[str]:
         """The oracle does not know in which order grown partitions give equal timestamps."""
@@ -203,8 +207,6 @@ class Sessions(Workload):
 
 class Copy(Workload):
     """A command that copies its input exactly once."""
-
-    reads_committed = True
 
     def copied(self) -> Iterable[dict[str, Any]]:
         raise NotImplementedError

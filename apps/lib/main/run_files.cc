@@ -203,6 +203,9 @@ Result<OrderedRun> run_files_in(const std::string& directory, const Topology& to
   options.auto_offset_reset = "earliest";
   options.idle_advance_ms = 0;
   options.task_timeout_ms = 0;  // no task can resume
+  if (options.processing_guarantee == "auto") {
+    options.processing_guarantee = "at_least_once";  // nothing can be repeated
+  }
   options.repartition_purge_interval_ms = 0;
   // Nobody sees a table's updates, and the budget of the stores bounds the results that wait in them.
   if (options.statestore_cache_max_bytes == AppOptions().statestore_cache_max_bytes) {

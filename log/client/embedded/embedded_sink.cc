@@ -411,7 +411,13 @@ Status EmbeddedSink::send_offsets(
                  "send_offsets() on a sink without a transactional id; set "
                  "SinkOptions::transactional_id");
   }
-  return note_missing(session_->send_offsets(offsets, group));
+  Status sent = session_->send_offsets(offsets, group);
+  if (offsets_failure_.ok() || std::ranges::equal(offsets, failed_offsets_)) {
+    offsets_failure_ = sent;
+    failed_offsets_.assign(offsets.begin(), sent.ok() ? offsets.begin() : offsets.end());
+    return sent;
+  }
+  return note_missing(std::move(sent));
 }
 
 // What was appended stands before the end in the write-ahead log: one sync makes all of it durable,
@@ -423,7 +429,8 @@ Result<TransactionOutcome> EmbeddedSink::end(bool commit) {
   }
   if (commit) {
     append_all();
-    if (const Status missing = failure_.ok() ? transaction_failure_ : failure_; !missing.ok()) {
+    const Status& earlier = transaction_failure_.ok() ? offsets_failure_ : transaction_failure_;
+    if (const Status& missing = failure_.ok() ? earlier : failure_; !missing.ok()) {
       return Error(missing.error())
           .with_context(fmt::format("transaction of {} cannot be committed, end it with an abort",
                                     session_->transactional_id()));
@@ -439,6 +446,7 @@ Result<TransactionOutcome> EmbeddedSink::end(bool commit) {
 void EmbeddedSink::forget_sent() {
   failure_ = Status();
   transaction_failure_ = Status();
+  offsets_failure_ = Status();
   for (const auto& [topic, partition] : open_targets_) {
     std::unique_ptr<Target>& target =
         topics_[topic].targets[static_cast<std::size_t>(partition.value())];

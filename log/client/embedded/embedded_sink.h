@@ -119,6 +119,9 @@ class EmbeddedSink : public RecordSink, public weir::internal::KeyedSink {
   Status failure_;  // of an append, until flush() reported it
   // What is missing in the open transaction, whoever was told of it: it can only be aborted.
   Status transaction_failure_;
+  // Likewise, unless the same offsets are sent again, as a member does in its new generation.
+  Status offsets_failure_;
+  std::vector<PartitionOffset> failed_offsets_;
   const std::unique_ptr<TransactionSession> session_;
 };
 

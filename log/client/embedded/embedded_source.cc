@@ -293,6 +293,10 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
     if ((assigned.read_committed ? at.last_stable : at.high_watermark) == assigned.position) {
       if (Status health = assigned.log->health(); !health.ok() && !directory_.read_only()) {
         fail(index, std::move(health).error(), blocks);
+      } else if (assigned.position < at.high_watermark &&
+                 std::ranges::count(options_.read_committed_topics, assigned.name.topic) == 0) {
+        waits_.observe(assigned.wait, assigned.name, assigned.position,
+                       directory_.clock().monotonic());
       }
       continue;
     }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/client/common/transaction_waits.h"
 #include "log/directory/log_directory.h"
 #include "log/storage/partition/await.h"
 
@@ -39,6 +40,7 @@ class EmbeddedSource : public RecordSource {
     bool failed = false;  // reported; idle until seek()
     bool at_end = false;
     bool read_committed = false;
+    TransactionWaits::Wait wait = {};
 
     FetchIsolation isolation() const {
       return read_committed ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark;
@@ -62,6 +64,7 @@ class EmbeddedSource : public RecordSource {
   const SourceOptions options_;
   std::shared_ptr<Notifier> notifier_;
   std::vector<Assigned> assigned_;
+  TransactionWaits waits_;
   std::uint64_t topics_seen_ = 0;
   std::size_t next_ = 0;        // round robin
   bool awaits_bucket_ = false;  // a read has met an outage, whose end nobody announces

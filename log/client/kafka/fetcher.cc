@@ -145,6 +145,7 @@ Status Fetcher::collect() {
   }
   if (next_topic_check_.expired()) {
     client_->serve();
+    update_progress();  // an open transaction raises the high watermark without an event
     check_topics();
     next_topic_check_ = Deadline(kTopicCheckInterval);
     return client_->check_login();

@@ -149,11 +149,7 @@ Result<std::unique_ptr<RecordSink>> KafkaSink::create(std::shared_ptr<ClientCont
                                                       const SinkOptions& options) {
   std::unique_ptr<KafkaSink> sink(new KafkaSink(std::move(context), catalog, watcher, options));
   if (!options.transactional_id.empty()) {
-    WEIR_TRY(sink->connect());
-    WEIR_TRY(
-        sink->transaction_
-            .emplace(*sink->client_, options.transactional_id, sink->client_->config().api_timeout)
-            .init());
+    WEIR_TRY(sink->connect_transactional());
   }
   return std::unique_ptr<RecordSink>(std::move(sink));
 }
@@ -175,6 +171,20 @@ Status KafkaSink::connect() {
   WEIR_TRY_ASSIGN(client_, Client::create(context_, spec));
   batch_bytes_ = std::stoul(client_->property("batch.size"));
   return {};
+}
+
+// A previous client has no open transaction, and remains if no other can be created.
+Status KafkaSink::connect_transactional() {
+  for (Topic& topic : topics_) {
+    topic.handle.reset();
+  }
+  std::unique_ptr<Client> previous = std::move(client_);
+  if (Status connected = connect(); !connected.ok()) {
+    client_ = std::move(previous);
+    return connected;
+  }
+  return transaction_.emplace(*client_, options_.transactional_id, client_->config().api_timeout)
+      .init();
 }
 
 void KafkaSink::disconnect() {
@@ -506,6 +516,9 @@ Status KafkaSink::require_transactional() const {
 
 Status KafkaSink::begin() {
   WEIR_TRY(require_transactional());
+  if (transaction_->needs_new_client()) {
+    WEIR_TRY(connect_transactional());
+  }
   const bool was_small =
       accepted_ - std::exchange(accepted_at_begin_, accepted_) <= kSmallRecordsMax;
   if (was_small) {

@@ -66,6 +66,7 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   static std::size_t buffer_bytes_within_budget(const SinkOptions& options);
   Duration request_timeout() const;
   Status connect();
+  Status connect_transactional();
   void disconnect();
   // `found` is the end to add a topic.
   Result<SinkTopic> open_at(std::vector<Topic>::iterator found, const TopicInfo& info);

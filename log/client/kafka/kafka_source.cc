@@ -124,6 +124,12 @@ bool KafkaSource::update_ends() {
       const bool is_at_end = assigned.feed->reached_end && assigned.feed->buffer.empty();
       has_new_end = has_new_end || (is_at_end && !assigned.at_end);
       assigned.at_end = is_at_end;
+      const Feed& feed = *assigned.feed;
+      if (is_at_end && feed.buffer.position() < feed.high_watermark &&
+          std::ranges::count(options_.read_committed_topics, feed.name.topic) == 0) {
+        waits_.observe(assigned.wait, feed.name, feed.buffer.position(),
+                       system_clock().monotonic());
+      }
     }
   }
   return has_new_end;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/client/common/transaction_waits.h"
 #include "log/client/kafka/fetcher.h"
 
 namespace weir::log::kafka {
@@ -26,6 +27,7 @@ class KafkaSource final : public RecordSource {
     Feed* feed = nullptr;
     bool is_paused = false;
     bool at_end = false;
+    TransactionWaits::Wait wait = {};
   };
 
   Result<Assigned> add(const TopicPartition& partition);
@@ -45,6 +47,7 @@ class KafkaSource final : public RecordSource {
   // Usually one. A second isolation level, or a partition that is assigned twice, needs another.
   std::vector<std::unique_ptr<Fetcher>> fetchers_;
   std::vector<Assigned> assigned_;
+  TransactionWaits waits_;
   std::size_t next_ = 0;  // round robin
 };
 

@@ -26,6 +26,11 @@ Transaction::~Transaction() {
 
 // Whatever made the producer unusable, the remedy is a new sink, unless its settings are the cause.
 Status Transaction::check_alive() {
+  if (expiries_ > 1) {
+    return Error(Errc::kFenced, fmt::format("transactional id {} has expired after "
+                                            "transactional.id.expiration.ms; open a new producer",
+                                            id_));
+  }
   Status fatal = client_.check_fatal("use transactional.id " + id_);
   if (fatal.ok() || fatal.error().code() == Errc::kUnauthorized ||
       fatal.error().code() == Errc::kInvalidConfig) {
@@ -57,6 +62,7 @@ Status Transaction::init() {
   WEIR_TRY(client_.connect(client_.config().api_timeout));
   Status status =
       check(ErrorPtr(rd_kafka_init_transactions(client_.get(), to_ms(timeout_))), "initialize");
+  needs_new_client_ = !status.ok();
   if (!status.ok() && status.error().code() == Errc::kTimedOut) {
     return Error(Errc::kTimedOut,
                  status.error().message() +
@@ -135,6 +141,17 @@ Status Transaction::begin() {
   return {};
 }
 
+// librdkafka gets a new producer id only if a transaction's first request is for its partitions.
+void Transaction::note_expiry(const ErrorPtr& error, const GroupMetadata& group) {
+  if (!error || rd_kafka_error_code(error.get()) != RD_KAFKA_RESP_ERR_INVALID_PRODUCER_ID_MAPPING) {
+    expiries_ = 0;
+  } else if (group.member_id.empty()) {
+    ++expiries_;
+  } else {
+    needs_new_client_ = true;
+  }
+}
+
 Status Transaction::send_offsets(std::span<const PartitionOffset> offsets,
                                  const GroupMetadata& group) {
   if (group.generation < 0 && !group.member_id.empty()) {
@@ -165,7 +182,9 @@ Status Transaction::send_offsets(std::span<const PartitionOffset> offsets,
     }
     client_.restart_coordinator_lookup();
   }
-  Status sent = check(outcome.get(), fmt::format("add the offsets of group {} to", group.group_id));
+  const ErrorPtr error = outcome.get();
+  note_expiry(error, group);
+  Status sent = check(error, fmt::format("add the offsets of group {} to", group.group_id));
   unsent_offsets_ = sent;
   if (!sent.ok() && !is_retriable(sent.error().code())) {
     failure_ = sent;
@@ -201,6 +220,7 @@ Result<TransactionOutcome> Transaction::end(bool commit) {
   }
   if (status.ok()) {
     state_ = State::kIdle;
+    expiries_ = commit ? 0 : expiries_;
     if (const MonotonicTime now = system_clock().monotonic();
         commit && now - began_at_ <= kBriefTransactionMax) {
       completion_ = Deadline(std::min<Duration>(2 * (now - ending_at), kMarkerWaitMax));

@@ -25,6 +25,9 @@ class Transaction {
   Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
   Result<TransactionOutcome> end(bool commit);
 
+  // The coordinator has forgotten the id, and only a new client gets another. The group fences a
+  // member that has a successor, so its sink may create one.
+  bool needs_new_client() const { return needs_new_client_ && state_ == State::kIdle; }
   Status check_open() const;
   // Whether librdkafka has given up the open transaction. It waits for librdkafka's main thread.
   bool requires_abort() const;
@@ -37,6 +40,7 @@ class Transaction {
 
   Status check(const ErrorPtr& error, std::string_view verb);
   Status check_alive();
+  void note_expiry(const ErrorPtr& error, const GroupMetadata& group);
   Status check_can_end(bool commit) const;
 
   Client& client_;
@@ -46,7 +50,9 @@ class Transaction {
   MonotonicTime began_at_{};
   Deadline completion_{Duration::zero()};  // of the last commit, estimated
   Status failure_;
-  Status unsent_offsets_;  // until send_offsets() is repeated successfully
+  Status unsent_offsets_;         // until send_offsets() is repeated successfully
+  int expiries_ = 0;              // consecutive answers that the id is unknown
+  bool needs_new_client_ = true;  // until init() succeeds
 };
 
 }  // namespace weir::log::kafka

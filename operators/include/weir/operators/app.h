@@ -86,10 +86,11 @@ struct AppOptions {
   bool manual_stepping = false;
   /// `weir.upgrade.accept`: the changes to the program that may discard state.
   std::string accepted_changes = {};
-  /// `processing.guarantee`: `at_least_once` or `exactly_once_v2`.
-  std::string processing_guarantee = "at_least_once";
+  /// `processing.guarantee`: `auto`, `at_least_once` or `exactly_once_v2`. With `auto`, output is
+  /// exactly once if the log has transactions, except that of lanes.
+  std::string processing_guarantee = "auto";
   /// `isolation.level` of the input topics. `exactly_once_v2` always uses `read_committed`.
-  std::string isolation_level = "read_uncommitted";
+  std::string isolation_level = "read_committed";
   /// `transaction.timeout.ms`: the time after which the log aborts an open transaction.
   std::int64_t transaction_timeout_ms = 60'000;
   /// `replication.factor` of internal topics. With -1, the broker's default applies.

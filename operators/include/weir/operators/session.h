@@ -262,7 +262,7 @@ struct SessionProcessorOptions {
 
   /// `isolation.level`: `read_uncommitted` or `read_committed`. Exactly-once always uses
   /// `read_committed`.
-  std::string isolation_level = "read_uncommitted";
+  std::string isolation_level = "read_committed";
   /// Whether outputs join the transaction of state and offsets under at-least-once too. Use it for
   /// topics that feed other state, such as the repartition topic after `in_lanes()`.
   bool has_transactional_outputs = false;

@@ -189,13 +189,18 @@ class TaskContext {
   LateRecords& late_records() { return late_records_; }
   const LateRecords& late_records() const { return late_records_; }
 
-  // `dead_letters` is null without a dead-letter topic.
-  void set_error_policies(const ErrorPolicies& policies, SinkBuffer* dead_letters) {
+  // `dead_letters` is null without a dead-letter topic. `fatal_letters`, if given, takes the letter
+  // of a record that stops the task.
+  void set_error_policies(const ErrorPolicies& policies, SinkBuffer* dead_letters,
+                          SinkBuffer* fatal_letters = nullptr) {
     policies_ = policies;
     dead_letters_ = dead_letters;
+    fatal_letters_ = fatal_letters != nullptr ? fatal_letters : dead_letters;
   }
   ErrorResponse response(ErrorStage stage) const;
-  bool writes_dead_letters_to(const SinkBuffer& buffer) const { return &buffer == dead_letters_; }
+  bool writes_dead_letters_to(const SinkBuffer& buffer) const {
+    return &buffer == dead_letters_ || &buffer == fatal_letters_;
+  }
   // Whether it matters which record of a batch the log refuses.
   bool asks_which_record_is_refused() const {
     return dead_letters_ != nullptr ||
@@ -230,6 +235,7 @@ class TaskContext {
   TaskPlace place_;
   RepartitionValues repartition_values_ = RepartitionValues::kEncoded;
   SinkBuffer* dead_letters_ = nullptr;
+  SinkBuffer* fatal_letters_ = nullptr;
   bool failed_ = false;
   bool stops_run_ = false;
   bool is_catching_up_ = false;
