@@ -5,6 +5,7 @@
 #include "apps/lib/report/offset_moves.h"
 
 #include <weir/runtime/internal/growth_source.h>
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/logger.h>
 
@@ -13,7 +14,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <thread>
 
 namespace weir::cli {
 namespace {
@@ -64,7 +64,7 @@ Result<Offset> committed_end(Admin& admin, const TopicPartition& partition, Part
                              MonotonicTime deadline) {
   const Offset end = at.high_watermark;
   while (at.last_stable < end && system_clock().monotonic() < deadline) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    internal::pause_for(std::chrono::milliseconds(20));
     WEIR_TRY_ASSIGN(at, admin.offsets(partition));
   }
   if (at.last_stable < end) {

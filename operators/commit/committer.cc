@@ -1,13 +1,13 @@
 #include "operators/commit/committer.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 #include <utility>
 
 namespace weir::internal {
@@ -308,7 +308,7 @@ Status Committer::repeat_after(Error error, const GroupMetadata& member) {
 bool Committer::await_next_generation(const GroupMetadata& refused) {
   const MonotonicTime deadline =
       system_clock().monotonic() + (is_remote_ ? kRemoteGenerationWait : kLocalGenerationWait);
-  for (;; std::this_thread::sleep_for(kGenerationPoll)) {
+  for (;; pause_for(kGenerationPoll)) {
     const GroupMetadata member = group_->metadata();
     if (member.member_id != refused.member_id || member.generation < 0 ||
         group_->assured_time() <= Duration::zero()) {

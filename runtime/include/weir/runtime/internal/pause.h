@@ -1,0 +1,17 @@
+#pragma once
+
+#include <weir/runtime/clock.h>
+#include <weir/runtime/thread_annotations.h>
+
+// Not part of the public API.
+
+namespace weir::internal {
+
+// Blocks for `time` of real time, while something outside the process is awaited. It may end early.
+inline void pause_for(Duration time) {
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  CondVar().wait_for(mutex, time);
+}
+
+}  // namespace weir::internal
