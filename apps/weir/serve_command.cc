@@ -14,6 +14,7 @@
 #include <weir/log/shared_log.h>
 #include <weir/registry/registry_server.h>
 #include <weir/runtime/http_settings.h>
+#include <weir/runtime/memory_origin.h>
 
 #include <fmt/core.h>
 
@@ -103,6 +104,9 @@ Status announce_and_wait(const CommonOptions& common, const ServeOptions& option
   }
   if (web != nullptr) {
     announce_console(common, web->url());
+  }
+  if (!common.quiet) {
+    say("{}: {}\n", kProgram, describe_memory_budget());
   }
   wait();
   return {};

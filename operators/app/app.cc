@@ -12,6 +12,7 @@
 #include <weir/operators/session.h>
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_origin.h>
 
 #include <fmt/core.h>
 
@@ -270,6 +271,7 @@ App::App(Topology topology, AppOptions options, Backend& backend, Environment en
 App::~App() = default;
 
 Status App::start() {
+  WEIR_INFO("{}", describe_memory_budget());
   return impl_->start();
 }
 Status App::run_once(Duration timeout) {

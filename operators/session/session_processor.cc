@@ -21,6 +21,7 @@
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
+#include <weir/runtime/memory_origin.h>
 #include <weir/runtime/release_pacer.h>
 
 #include <fmt/core.h>
@@ -429,6 +430,9 @@ void SessionProcessorImpl::add_metrics() {
 
 Status SessionProcessorImpl::start() {
   WEIR_TRY(check_processor_options(options()));
+  if (shared_.host.application_id.empty()) {  // otherwise the application has logged it
+    WEIR_INFO("{}", describe_memory_budget());
+  }
   shared_.serdes = {options().schema_registry, options().serde_settings};
   if (!shared_.handlers.blocking && !shared_.handlers.coroutine) {
     return Error(Errc::kInvalidConfig, "a session processor needs a handler");

@@ -49,6 +49,19 @@ std::uint64_t read_memory_limit(FileSystem& files, const std::string& path) {
   return limit > 0 ? limit : UINT64_MAX;
 }
 
+// The smallest limit of a v1 group and its ancestors, including those outside the container.
+std::uint64_t read_inherited_memory_limit(FileSystem& files, const std::string& path) {
+  std::istringstream lines(read_kernel_file(files, path));
+  std::string name;
+  std::uint64_t value = 0;
+  while (lines >> name >> value) {
+    if (name == "hierarchical_memory_limit" && value > 0) {
+      return value;
+    }
+  }
+  return UINT64_MAX;
+}
+
 // Every ancestor's limits apply too, and a container sees its own group as the root.
 template <class Visit>
 void for_each_cgroup(FileSystem& files, Visit visit) {
@@ -84,7 +97,9 @@ std::uint64_t memory_within_limit(FileSystem& files, std::uint64_t available) {
       lower_to("/sys/fs/cgroup" + group + "/memory.max");
       lower_to("/sys/fs/cgroup" + group + "/memory.high");
     } else if (("," + controllers + ",").find(",memory,") != std::string::npos) {
-      lower_to("/sys/fs/cgroup/memory" + group + "/memory.limit_in_bytes");
+      const std::string prefix = "/sys/fs/cgroup/memory" + group + "/memory.";
+      lower_to(prefix + "limit_in_bytes");
+      available = std::min(available, read_inherited_memory_limit(files, prefix + "stat"));
     }
   });
   return available;

@@ -2,6 +2,9 @@
 
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
+#include <weir/runtime/memory_origin.h>
+
+#include <fmt/core.h>
 
 #include <algorithm>
 #include <unistd.h>
@@ -26,14 +29,31 @@ constexpr std::array<MemoryShare, kMemoryUses> kMemoryShares{{{"stores", 2},
 
 constexpr std::size_t kUsefulBudgetMin = 32U << 20U;
 
-// The other half is for the program's own objects, its code and the page cache.
-std::size_t default_budget_bytes() {
-  const auto machine = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-                       static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  return internal::memory_within_limit(posix_file_system(), machine) / 2;
+struct AvailableMemory {
+  std::uint64_t bytes = 0;
+  std::string_view origin;
+};
+
+const AvailableMemory& available_memory() {
+  static const AvailableMemory kAvailable = [] {
+    const auto machine = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
+                         static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+    const std::uint64_t bytes = internal::memory_within_limit(posix_file_system(), machine);
+    return AvailableMemory{bytes, bytes < machine
+                                      ? "half of the control group's limit"
+                                      : "half of the machine's memory, as no container limit is "
+                                        "visible; set weir.memory.max.bytes if there is one"};
+  }();
+  return kAvailable;
 }
 
 }  // namespace
+
+std::string describe_memory_budget() {
+  const MemoryBudget& budget = MemoryBudget::process();
+  return fmt::format("memory budget bytes={} origin=\"{}\"", budget.max_bytes(),
+                     budget.is_configured() ? "weir.memory.max.bytes" : available_memory().origin);
+}
 
 std::string_view memory_use_name(MemoryUse use) {
   return kMemoryShares.at(static_cast<std::size_t>(use)).name;
@@ -64,8 +84,9 @@ MemoryBudget::Limit::~Limit() {
 }
 
 MemoryBudget& MemoryBudget::process() {
-  // Never destroyed, because static objects of the program may hold charges.
-  static auto* const budget = new MemoryBudget(default_budget_bytes());
+  // Never destroyed, because static objects of the program may hold charges. The other half is
+  // for the program's own objects, its code and the page cache.
+  static auto* const budget = new MemoryBudget(available_memory().bytes / 2);
   return *budget;
 }
 

@@ -43,10 +43,16 @@ class Serve(ServeCase):
         described = json.loads(self.weir("topic", "describe", "inherits", "-o", "json"))
         self.assertEqual(described["inherited"], {"retention.ms": "2592000000"})
 
+    def test_names_a_configured_memory_budget(self):
+        self.serve("--listen", "0", "--config", self.file("server", weir_memory_max_bytes=100_000_000))
+        self.assertEqual(self.server.stderr.readline(),
+                         'weir: memory budget bytes=100000000 origin="weir.memory.max.bytes"\n')
+
     def test_serves_until_a_signal_and_closes_cleanly(self):
         config = self.file("server", log_cleaner_enable="false")
         address = self.serve("--listen", "0", "--http", "0", "--config", config)
         health = self.server.stderr.readline().split()[-1] + "/health"
+        self.assertRegex(self.server.stderr.readline(), r'^weir: memory budget bytes=\d+ origin="half of the ')
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(health, timeout=TIMEOUT) as answer:
             self.assertEqual(answer.read(), b"ok\n")
         self.client(address, "topic", "create", "t")

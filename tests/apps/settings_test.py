@@ -60,7 +60,7 @@ class Environment(ServeCase):
             self.setenv(**{f"{service}_{name}": "tcp://127.0.0.1:9092"
                            for name in ["PORT", "PORT_9092_TCP", "SERVICE_HOST", "SERVICE_PORT"]})
         self.serve("--listen", "0")
-        self.assertEqual(self.stop(), "")
+        self.assertRegex(self.stop(), r"\Aweir: memory budget .*\n\Z")
 
     def test_the_packaged_file_listens_on_loopback(self):
         config = ROOT / "cmake/debian/server.properties"
@@ -68,7 +68,7 @@ class Environment(ServeCase):
                          ["listeners=PLAINTEXT://127.0.0.1:9092"])
         self.setenv(WEIR_CFG_LISTENERS="PLAINTEXT://127.0.0.1:0")
         self.serve("--config", str(config))
-        self.assertEqual(self.stop(), "")
+        self.assertRegex(self.stop(), r"\Aweir: memory budget .*\n\Z")
 
 
 class Names(Case):

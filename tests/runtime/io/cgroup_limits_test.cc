@@ -46,6 +46,18 @@ TEST(MemoryLimit, ReadsTheLimitOfAContainer) {
             2048U);
 }
 
+// The layout on Amazon ECS, when only the task has a memory size.
+TEST(MemoryLimit, ReadsALimitThatAContainerInherits) {
+  const auto inherited = [](const std::string& limit) {
+    return memory("7:memory:/ecs/task/1f\n",
+                  {{"memory/memory.limit_in_bytes", "9223372036854771712\n"},
+                   {"memory/memory.stat", "cache 12\nrss 34\nhierarchical_memory_limit " + limit +
+                                              "\nhierarchical_memsw_limit 56\n"}});
+  };
+  EXPECT_EQ(inherited("1024"), 1024U);
+  EXPECT_EQ(inherited("9223372036854771712"), 8000U);
+}
+
 TEST(MemoryLimit, FallsBackToTheMemoryOfTheMachine) {
   EXPECT_EQ(memory("", {}), 8000U);
   EXPECT_EQ(memory("0::/\n", {{"memory.max", "max\n"}}), 8000U);
