@@ -38,8 +38,19 @@ std::int64_t passed(Timestamp since, Timestamp now) {
   return std::max<std::int64_t>(now - since, 0);
 }
 
-// When the last segment that begins below `end` was written. 0 if that is not known.
+// Whether this replica appended the record before `end` itself, in its present term as the leader.
+bool has_led_at(const Partition& partition, Offset end) {
+  const std::optional<LeaderEpoch> epoch = partition.leading_epoch();
+  return epoch &&
+         partition.epoch_end_offset(LeaderEpoch(epoch->value() - 1)).value_or(Offset(0)) < end;
+}
+
+// When a producer last wrote to the last segment that begins below `end`. 0 if that is not known:
+// the file of a copy only tells when the replica caught up.
 Timestamp last_write_below(FileSystem& files, Partition& partition, Offset end) {
+  if (partition.options().replicated && !has_led_at(partition, end)) {
+    return 0;
+  }
   std::string path;
   for (const std::shared_ptr<Segment>& segment : partition.segments()) {
     if (segment->base_offset() < end) {

@@ -1,5 +1,6 @@
 #include "log/format/record/segment_names.h"
 #include "tests/log/directory/replica_on_disk.h"
+#include "tests/support/captured_log.h"
 #include "tests/support/size_of_run.h"
 
 #include <atomic>
@@ -257,6 +258,36 @@ TEST_F(ExpiringReplica, Kafka5634RetentionStopsAtTheLastStableOffset) {
   log->advance_high_watermark(Offset(30));
   ASSERT_TRUE(directory.log->clean_now().ok());
   EXPECT_EQ(log->offsets().log_start, Offset(10));
+}
+
+struct AgingReplica : ReplicatedLog {
+  AgingReplica() : ReplicatedLog({{"retention.ms", "2"}}) {}
+
+  // Deletes all records, and returns whether that was reported as a loss.
+  bool warns_at_expiry() {
+    // This disk stamps files with its count of operations, so at this time they are all new.
+    directory.clock.set_now(10);
+    log->advance_high_watermark(log->offsets().log_end);
+    const weir::testing::CapturedLog captured;
+    EXPECT_TRUE(directory.log->clean_now().ok());
+    EXPECT_EQ(log->offsets().log_start, log->offsets().log_end);
+    return captured.text().find("recently written records were deleted") != std::string::npos;
+  }
+  static SharedBytes old_batch() { return make_batch(1, 120, 1); }
+};
+
+TEST_F(AgingReplica, WarnsOnlyOfRecordsThatItTookFromAProducer) {
+  ASSERT_TRUE(replicate({stamped(old_batch(), 0, 1)}).ok());
+  EXPECT_FALSE(warns_at_expiry()) << "a follower that has caught up";
+
+  ASSERT_TRUE(replicate({stamped(old_batch(), 1, 1)}).ok());
+  AppendOptions options;
+  options.leader_epoch = LeaderEpoch(4);
+  ASSERT_TRUE(log->set_leader_epoch(LeaderEpoch(4)).ok());
+  EXPECT_FALSE(warns_at_expiry()) << "a leader that has caught up as a follower";
+
+  ASSERT_TRUE(log->append(old_batch(), options).ok());
+  EXPECT_TRUE(warns_at_expiry());
 }
 
 struct CompactedReplica : ReplicatedLog {
