@@ -18,6 +18,11 @@ constexpr Duration kLingerMax = std::chrono::seconds(5);
 constexpr std::size_t kPipelinedRequestsMax = 256;
 // After this many reads or writes, the other connections get a turn.
 constexpr int kTransfersPerTurn = 64;
+// A request of up to this size never waits for room, so that heartbeats, commits and fetches pass
+// the producers. While memory is short, a connection has only one.
+constexpr std::size_t kSmallRequestBytes = 4096;
+
+}  // namespace
 
 // Counts a request in `total` until it is answered or dropped.
 class RequestCharge {
@@ -35,8 +40,6 @@ class RequestCharge {
   std::atomic<std::size_t>& total_;
   std::size_t bytes_;
 };
-
-}  // namespace
 
 void Connection::start(AcceptedClient client) {
   client_ = std::move(client.info);
@@ -63,6 +66,7 @@ Status Connection::open_stream(Descriptor socket, const TlsContext* tls) {
 }
 
 void Connection::close(std::string_view reason) {
+  reservation_.reset();
   context_.owner.on_closed(*this, reason);
   stream_.reset();
   sasl_.reset();
@@ -73,7 +77,7 @@ void Connection::close(std::string_view reason) {
 
 void Connection::close_if_expired(MonotonicTime now) {
   const ConnectionLimits& limits = context_.limits;
-  const bool is_paused = request_.is_complete() || may_defer_body();
+  const bool is_paused = request_.is_complete() || may_defer_body() || needs_room();
   const bool is_receiving = request_.received_bytes() > 0 && !is_paused;
   // A paused connection is not read, so the end of its input would go unnoticed.
   const bool may_expire = responses_.is_empty() || is_paused;
@@ -97,6 +101,18 @@ void Connection::finish() {
   is_finishing_ = true;
   must_linger_ = false;
   advance();
+}
+
+void Connection::admit() {
+  awaits_room_ = false;
+  reserve();
+  advance_later();
+}
+
+void Connection::reserve() {
+  reservation_ =
+      std::make_shared<RequestCharge>(context_.services.reserved_bytes(), request_.frame_bytes());
+  reserved_at_ = last_received_ = context_.clock.monotonic();
 }
 
 void Connection::keep_members() {
@@ -159,8 +175,12 @@ std::optional<MonotonicTime> Connection::awaits_client_since() const {
   if (!responses_.output().empty()) {
     return last_sent_;
   }
-  const bool is_receiving = request_.allocated_bytes() > 0 && !request_.is_complete();
-  return is_receiving ? std::optional(last_received_) : std::nullopt;
+  if (request_.allocated_bytes() == 0 || request_.is_complete()) {
+    return std::nullopt;
+  }
+  const bool is_overdue = has_reservation() &&
+                          context_.clock.monotonic() - reserved_at_ > context_.limits.stall_timeout;
+  return is_overdue ? reserved_at_ : last_received_;
 }
 
 void Connection::advance_later() {
@@ -216,11 +236,11 @@ Status Connection::receive() {
   for (int turn = 0; turn < kTransfersPerTurn; ++turn) {
     if (request_.is_complete() && lingers_since_) {
       request_.take();
+      reservation_.reset();
     } else if (request_.is_complete() && may_dispatch() && !awaits_quota()) {
       WEIR_TRY(dispatch(request_.take()));
     }
-    if (request_.is_complete() || has_input_ended_ ||
-        (may_defer_body() && context_.owner.is_short_of_memory())) {
+    if (request_.is_complete() || has_input_ended_ || !may_read()) {
       return {};
     }
     const Result<std::size_t> count = stream_->read(request_.space());
@@ -258,6 +278,27 @@ bool Connection::may_defer_body() const {
   return request_.received_bytes() > 0 && request_.allocated_bytes() == 0 && !responses_.is_empty();
 }
 
+// A client that is not authenticated must not make others wait.
+bool Connection::needs_room() const {
+  return request_.frame_bytes() > kSmallRequestBytes && !has_reservation() && sasl_ == nullptr;
+}
+
+// Room is reserved only for a request that can run at once. Behind a long fetch or a quota, it
+// would be withheld from the others for as long as this client likes.
+bool Connection::may_read() {
+  if (!needs_room()) {
+    return has_reservation() || !may_defer_body() || !context_.owner.is_short_of_memory();
+  }
+  if (awaits_room_ || (!lingers_since_ && (!may_dispatch() || awaits_quota()))) {
+    return false;
+  }
+  awaits_room_ = !context_.owner.ask_for_room(*this);
+  if (!awaits_room_) {
+    reserve();
+  }
+  return !awaits_room_;
+}
+
 bool Connection::awaits_quota() {
   const Duration left =
       throttle_ ? throttle_->muted_until() - context_.clock.monotonic() : Duration();
@@ -273,6 +314,29 @@ bool Connection::awaits_quota() {
     });
   }
   return true;
+}
+
+// Only Produce keeps its reservation. Others can wait for requests that would then find no room,
+// as a fetch waits for records and a join for the other members.
+Result<std::shared_ptr<RequestCharge>> Connection::charge_for(std::int16_t api_key,
+                                                              std::size_t bytes) {
+  if (auto reserved = std::exchange(reservation_, nullptr); reserved && api_key == kProduceApiKey) {
+    return reserved;
+  }
+  // Closing a connection does not free the requests that the broker still has to run.
+  std::atomic<std::size_t>& submitted = context_.services.submitted_bytes();
+  if (submitted + bytes > context_.limits.total_bytes_max) {
+    return Error(
+        Errc::kExhausted,
+        "unfinished requests exceed weir.server.buffer.bytes; check the speed of the disk");
+  }
+  if (submitted >
+      MemoryBudget::process().share(MemoryUse::kConnections) + context_.limits.request_bytes_max) {
+    return Error(Errc::kExhausted,
+                 "unfinished requests exceed their share of weir.memory.max.bytes; check the speed "
+                 "of the disk");
+  }
+  return std::make_shared<RequestCharge>(submitted, bytes);
 }
 
 Status Connection::dispatch(const SharedSlice& frame) {
@@ -293,20 +357,8 @@ Status Connection::dispatch(const SharedSlice& frame) {
     return Error(Errc::kUnauthorized,
                  "the client did not re-authenticate within connections.max.reauth.ms");
   }
-  // Closing a connection does not free the requests that the broker still has to run.
-  std::atomic<std::size_t>& submitted = context_.services.submitted_bytes();
-  if (submitted + frame.bytes.size() > context_.limits.total_bytes_max) {
-    return Error(
-        Errc::kExhausted,
-        "unfinished requests exceed weir.server.buffer.bytes; check the speed of the disk");
-  }
-  if (submitted >
-      MemoryBudget::process().share(MemoryUse::kConnections) + context_.limits.request_bytes_max) {
-    return Error(Errc::kExhausted,
-                 "unfinished requests exceed their share of weir.memory.max.bytes; check the speed "
-                 "of the disk");
-  }
-  const auto charge = std::make_shared<RequestCharge>(submitted, frame.bytes.size());
+  WEIR_TRY_ASSIGN(const std::shared_ptr<RequestCharge> charge,
+                  charge_for(request->api_key, frame.bytes.size()));
   const ResponseQueue::Ticket ticket = responses_.reserve(frame.bytes.size());
   if (request->api_key != kProduceApiKey) {
     barrier_ = ticket;
@@ -327,6 +379,7 @@ Status Connection::dispatch(const SharedSlice& frame) {
 }
 
 void Connection::dispatch_to_sasl(ResponseQueue::Ticket ticket, const SharedSlice& frame) {
+  reservation_.reset();
   // The session is held weakly, so that no key is derived for a connection that was closed.
   context_.services.sasl_executor().post([loop = &context_.loop, weak = weak_from_this(),
                                           weak_session = std::weak_ptr(sasl_), ticket, frame,

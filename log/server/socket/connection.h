@@ -11,6 +11,8 @@
 
 namespace weir::log {
 
+class RequestCharge;
+
 // A socket that a listener has accepted.
 struct AcceptedClient {
   Descriptor socket;
@@ -23,8 +25,8 @@ struct AcceptedClient {
 // One client: authenticates it, passes its requests to the broker and sends the responses in order.
 // Threading: confined to the loop's thread. Callbacks from other threads hold it weakly.
 // Bounds: only Produce requests are pipelined, because the size of any other response is unknown
-// until it exists. A paused connection reads at most one more request, and only its size
-// while memory is short.
+// until it exists. A paused connection reads at most one more request, and only its size if the
+// request is large or memory is short. A large request stays in the socket until the owner admits it.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   struct Size {
@@ -39,6 +41,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     // `reason` is empty for an ordinary end.
     virtual void on_closed(Connection& connection, std::string_view reason) = 0;
     virtual bool is_short_of_memory() const = 0;
+    // Whether the connection may read a large request now. If not, the owner calls admit() later.
+    virtual bool ask_for_room(Connection& connection) = 0;
   };
   struct Context {
     EventLoop& loop;
@@ -57,13 +61,19 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void close_if_expired(MonotonicTime now);
   // Starts no more requests, and closes when those in progress are answered.
   void finish();
+  // Reserves the size of the request that has waited for room, and reads it soon.
+  void admit();
   // See BrokerConnection::keep_members().
   void keep_members();
 
   const std::string& peer() const { return peer_; }
   bool is_attached() const { return client_.is_attached; }
   Size size() const { return size_; }
+  bool awaits_room() const { return awaits_room_; }
+  // Whether the request that is being read, or waits for its turn, has a reservation.
+  bool has_reservation() const { return reservation_ != nullptr; }
   // Since when the client has not continued a request or read a response; nullopt if it need not.
+  // A request that has had its reservation for the stall timeout counts as not continued.
   std::optional<MonotonicTime> awaits_client_since() const;
 
  private:
@@ -78,6 +88,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool may_dispatch() const;
   // Whether the next request has no buffer yet, and an earlier one will resume the connection.
   bool may_defer_body() const;
+  // Whether the next request is large and has no reservation yet.
+  bool needs_room() const;
+  // Returns whether the next request may be read on. If not, something will resume the connection.
+  bool may_read();
+  void reserve();
+  // Counts a request until it is answered or dropped.
+  Result<std::shared_ptr<RequestCharge>> charge_for(std::int16_t api_key, std::size_t bytes);
   // Whether a quota delays the next request. If so, the connection resumes by itself.
   bool awaits_quota();
   Status dispatch(const SharedSlice& frame);
@@ -95,6 +112,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::optional<SaslIdentity> identity_;      // set if the authentication expires
   MonotonicTime session_end_{};
   FrameBuffer request_;
+  std::shared_ptr<RequestCharge> reservation_;  // of request_; passes to the broker's callback
+  MonotonicTime reserved_at_{};
   ResponseQueue responses_;
   // The unanswered request, other than Produce, that later ones wait for.
   std::optional<ResponseQueue::Ticket> barrier_;
@@ -104,6 +123,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   MonotonicTime last_sent_{};  // or when the output became non-empty
   // Set once the output has ended. Until the client closes, its requests are read and dropped.
   std::optional<MonotonicTime> lingers_since_;
+  bool awaits_room_ = false;
   bool must_linger_ = false;
   bool has_shaken_hands_ = false;
   bool has_input_ended_ = false;

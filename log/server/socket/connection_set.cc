@@ -15,6 +15,8 @@ constexpr std::size_t kWarningsPerWindow = 10;
 constexpr Duration kWarningWindow = std::chrono::seconds(10);
 // A client that has made progress within this time is not stalled.
 constexpr Duration kStallMin = std::chrono::seconds(1);
+// Large requests may reserve this part of the connections' memory. Fetches take up to half.
+constexpr std::size_t kReservedPart = 4;
 
 // Leaves a quarter of the process's descriptors for the log's files.
 std::size_t descriptors_for_connections() {
@@ -70,43 +72,77 @@ void ConnectionSet::drain() {
 void ConnectionSet::on_resized(Connection::Size before, Connection::Size after) {
   buffered_bytes_ += after.buffered_bytes - before.buffered_bytes;  // modular, so it also subtracts
   charge_.set(charge_.bytes() + after.allocated_bytes - before.allocated_bytes);
-  // Pausing everyone instead would let a few stalled clients stop the server.
-  while (buffered_bytes_ > context_.limits.total_bytes_max) {
-    const std::shared_ptr<Connection> largest =
-        std::ranges::max_element(open_, {}, [](const auto& entry) {
-          return entry.second->size().buffered_bytes;
-        })->second;
-    largest->close("it holds the most memory and weir.server.buffer.bytes is exceeded");
-  }
-  while (const std::shared_ptr<Connection> connection = next_to_close_for_budget()) {
+  while (const std::shared_ptr<Connection> connection = next_to_close_for_memory()) {
     connection->close(
-        "connections exceed their share of weir.memory.max.bytes, and this one is the slowest or "
-        "the largest");
+        "it is slow to send a request or read a response, and connections exceed "
+        "weir.server.buffer.bytes or their share of weir.memory.max.bytes");
+  }
+  admit_waiting();
+}
+
+std::size_t ConnectionSet::bytes_max() const {
+  return std::min(context_.limits.total_bytes_max,
+                  MemoryBudget::process().share(MemoryUse::kConnections));
+}
+
+bool ConnectionSet::has_room() const {
+  return context_.services.reserved_bytes() <= bytes_max() / kReservedPart;
+}
+
+bool ConnectionSet::ask_for_room(Connection& connection) {
+  if (waiting_.empty() && has_room()) {
+    return true;
+  }
+  waiting_.push_back(&connection);
+  return false;
+}
+
+void ConnectionSet::admit_waiting() {
+  for (; !waiting_.empty() && has_room(); waiting_.pop_front()) {
+    waiting_.front()->admit();
   }
 }
 
-// The largest connection does not count, so that the largest permitted request fits any budget.
-// The client that has stalled for longest goes first: under a small budget, it often holds no more
-// than a healthy one.
-std::shared_ptr<Connection> ConnectionSet::next_to_close_for_budget() const {
-  const std::size_t share = MemoryBudget::process().share(MemoryUse::kConnections);
-  if (charge_.bytes() <= share) {
+// Otherwise a few stalled clients would stop all producers for the whole stall timeout.
+void ConnectionSet::close_stalled_reservations() {
+  const MonotonicTime stalled_before = context_.clock.monotonic() - kStallMin;
+  for (const std::shared_ptr<Connection>& connection : snapshot()) {
+    const std::optional<MonotonicTime> since = connection->awaits_client_since();
+    if (!waiting_.empty() && connection->has_reservation() && since && *since < stalled_before) {
+      connection->close("its request stalled while others waited for memory");
+    }
+  }
+}
+
+// Reservations bound the large requests, so the excess is responses, small requests and
+// authentications. The client that has stalled for longest goes first: under a small budget, it
+// often holds no more than a healthy one. The largest holder does not count, so that the largest
+// permitted response fits any budget.
+std::shared_ptr<Connection> ConnectionSet::next_to_close_for_memory() const {
+  const std::size_t reserved = context_.services.reserved_bytes();
+  const std::size_t limit =
+      bytes_max() + reserved - std::min(reserved, bytes_max() / kReservedPart);
+  if (charge_.bytes() <= limit) {
     return nullptr;
   }
   const Connection* largest = nullptr;
   const Connection* slowest = nullptr;
   MonotonicTime slowest_since = context_.clock.monotonic() - kStallMin;
   for (const auto& [connection, owner] : open_) {
+    const std::optional<MonotonicTime> since = connection->awaits_client_since();
+    if (!since || connection->has_reservation()) {
+      continue;
+    }
     if (largest == nullptr ||
         connection->size().allocated_bytes > largest->size().allocated_bytes) {
       largest = connection;
     }
-    if (const auto since = connection->awaits_client_since(); since && *since < slowest_since) {
+    if (*since < slowest_since) {
       slowest = connection;
       slowest_since = *since;
     }
   }
-  if (largest == nullptr || charge_.bytes() - largest->size().allocated_bytes <= share) {
+  if (largest == nullptr || charge_.bytes() - largest->size().allocated_bytes <= limit) {
     return nullptr;
   }
   return open_.at(slowest != nullptr ? slowest : largest);
@@ -122,11 +158,14 @@ void ConnectionSet::on_closed(Connection& connection, std::string_view reason) {
   if (!reason.empty()) {
     report_drop(connection.peer(), reason);
   }
+  if (connection.awaits_room()) {
+    std::erase(waiting_, &connection);
+  }
+  admit_waiting();
 }
 
 bool ConnectionSet::is_short_of_memory() const {
-  return buffered_bytes_ > context_.limits.total_bytes_max / 2 ||
-         charge_.bytes() > MemoryBudget::process().share(MemoryUse::kConnections) / 2;
+  return charge_.bytes() > bytes_max() / 2;
 }
 
 void ConnectionSet::report_drop(std::string_view peer, std::string_view reason) {
@@ -163,6 +202,10 @@ void ConnectionSet::schedule_sweep() {
     const MonotonicTime now = context_.clock.monotonic();
     for (const std::shared_ptr<Connection>& connection : snapshot()) {
       connection->close_if_expired(now);
+    }
+    admit_waiting();  // the request of a closed connection ends without a notice
+    if (!waiting_.empty()) {
+      close_stalled_reservations();
     }
     schedule_sweep();
   });

@@ -21,6 +21,8 @@ class FrameBuffer {
   // From now on a frame is allocated whole when its size is known, so that none of it is copied.
   void trust_sizes() { trusts_sizes_ = true; }
 
+  // Without its prefix. 0 until that is complete.
+  std::size_t frame_bytes() const { return size_; }
   std::size_t received_bytes() const { return prefix_bytes_ + body_.size(); }
   std::size_t allocated_bytes() const { return body_.capacity(); }
   bool is_complete() const { return size_ > 0 && body_.size() == size_; }

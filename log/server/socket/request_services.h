@@ -19,7 +19,10 @@ class RequestServices {
   RequestServices(LogDirectory& directory, const ServerConfig& config);
 
   Broker& broker();
-  // Bytes of the requests that the broker has neither answered nor dropped. Thread-safe.
+  // Bytes of the large requests that are being read, and of those among them that are Produce
+  // requests and have been neither answered nor dropped. Thread-safe.
+  std::atomic<std::size_t>& reserved_bytes() { return reserved_bytes_; }
+  // Bytes of all other requests that the broker has neither answered nor dropped. Thread-safe.
   std::atomic<std::size_t>& submitted_bytes() { return submitted_bytes_; }
   ClientThrottle new_throttle(std::string_view principal);
   const QuotaBuckets& quotas() const { return quotas_; }
@@ -32,7 +35,9 @@ class RequestServices {
 
   LogDirectory& directory_;
   const ServerConfig& config_;
-  std::atomic<std::size_t> submitted_bytes_{0};  // outlives the broker and its threads
+  // These outlive the broker and its threads.
+  std::atomic<std::size_t> reserved_bytes_{0};
+  std::atomic<std::size_t> submitted_bytes_{0};
   QuotaBuckets quotas_;
   bool has_caught_up_ = false;  // confined to the SASL executor
   std::unique_ptr<UserStore> users_;

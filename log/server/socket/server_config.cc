@@ -85,7 +85,7 @@ constexpr std::array kServerProperties{
     number_setting("weir.connection.buffer.bytes", &ServerSettings::connection_bytes, 1, INT64_MAX,
                    "Buffered request and response bytes at which a connection is paused."),
     number_setting("weir.server.buffer.bytes", &ServerSettings::total_bytes, 2048, INT64_MAX,
-                   "Buffered bytes of all connections; above it, the largest holder is closed."),
+                   "Buffered bytes of all connections; large requests wait above a quarter of it."),
     number_setting("connections.max.idle.ms", &ServerSettings::idle_ms, 1, kTimeoutMsMax,
                    "A TCP connection without requests is closed after this time."),
     number_setting("weir.connection.stall.timeout.ms", &ServerSettings::stall_ms, 1, kTimeoutMsMax,

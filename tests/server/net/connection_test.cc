@@ -175,18 +175,71 @@ TEST_F(ServerConnection, ClosesAnIdleClientButNotAnAttachedOne) {
   EXPECT_EQ(warnings(), "");
 }
 
-TEST_F(ServerConnection, ClosesTheLargestHolderWhenMemoryIsExceeded) {
+// An ApiVersions request of this size, with its prefix.
+std::string padded_request(std::size_t size) {
+  return size_prefix(size) + std::string("\0\x12\0\0\0\0\0\x07\xff\xff", 10) +
+         std::string(size - 10, '\0');
+}
+
+TEST_F(ServerConnection, ReadsLargeRequestsInTurnAndSmallOnesAtOnce) {
+  static weir::testing::ManualClock clock;  // outlives the log
+  open_with(clock);
   const std::string address =
       serve({{"socket.request.max.bytes", "10000"}, {"weir.server.buffer.bytes", "20000"}});
-  const std::array clients{RawClient(address), RawClient(address), RawClient(address)};
-  const std::string header("\0\x12\0\0\0\0\0\x07\xff\xff", 10);
-  const std::string request = size_prefix(10'000) + header + std::string(9'990, '\0');
-  clients[0].send(request.substr(0, 6'000));
-  clients[1].send(request.substr(0, 9'000));
-  clients[2].send(request.substr(0, 6'000));
-  EXPECT_EQ(clients[1].receive(), std::nullopt);
-  clients[0].send(request.substr(6'000));
-  EXPECT_TRUE(clients[0].receive().has_value());
+  const std::string request = padded_request(10'000);
+  std::vector<RawClient> clients;
+  for (int i = 0; i < 5; ++i) {
+    clients.emplace_back(address).send(request.substr(0, 9'000));
+    await_reads(address);
+  }
+  EXPECT_TRUE(RawClient(address).is_served());
+  for (const RawClient& client : clients) {
+    client.send(request.substr(9'000));
+    EXPECT_TRUE(client.receive().has_value());
+  }
+}
+
+TEST_F(ServerConnection, ClosesAStalledOrTricklingRequestThatOthersWaitFor) {
+  static weir::testing::ManualClock clock;  // outlives the log
+  open_with(clock);
+  const std::string address = serve({{"socket.request.max.bytes", "10000"},
+                                     {"weir.server.buffer.bytes", "20000"},
+                                     {"weir.authentication.timeout.ms", "40"}});  // sweeps often
+  const std::string request = padded_request(10'000);
+  for (const int trickled_bytes : {0, 61}) {
+    const RawClient slow(address);
+    slow.send(request.substr(0, 100));
+    await_reads(address);
+    for (int i = 0; i < trickled_bytes; ++i) {
+      clock.advance(std::chrono::milliseconds(500));
+      slow.send(request.substr(100, 1));
+      await_reads(address);
+    }
+    const RawClient waiting(address);
+    waiting.send(request);
+    clock.advance(std::chrono::milliseconds(trickled_bytes == 0 ? 2000 : 0));
+    EXPECT_EQ(slow.receive(), std::nullopt);
+    EXPECT_TRUE(waiting.receive().has_value());
+  }
+  EXPECT_THAT(warnings(), HasSubstr("stalled while others waited for memory"));
+}
+
+TEST_F(ServerConnection, AWaitingFetchWithholdsNoRoomFromTheProducerThatItWaitsFor) {
+  const std::string address =
+      serve({{"socket.request.max.bytes", "10000"}, {"weir.server.buffer.bytes", "20000"}});
+  const RawClient producer(address);
+  const std::string produce =
+      request_bytes(produce_request(first_batch(producer, std::string(6'000, 'x')), -1), 3);
+  protocol::FetchRequest fetch = fetch_everything();
+  fetch.topics.at(0).partitions.at(0).fetch_offset = 1;
+  // Versions before 11 do not send the rack.
+  fetch.rack_id = std::string(6'000, 'r');
+  const RawClient consumer(address);
+  consumer.send(request_bytes(fetch, 11) + produce);
+  await_reads(address);
+  producer.send(produce);
+  EXPECT_TRUE(producer.receive().has_value());
+  EXPECT_TRUE(consumer.receive().has_value() && consumer.receive().has_value());
 }
 
 TEST_F(ServerConnection, CountsTheUnfinishedRequestsOfClosedConnections) {
@@ -206,20 +259,21 @@ TEST_F(ServerConnection, CountsTheUnfinishedRequestsOfClosedConnections) {
   EXPECT_THAT(warnings(), HasSubstr("unfinished requests exceed weir.server.buffer.bytes"));
 }
 
-TEST_F(ServerConnection, PausesPipeliningProducersWhileMemoryIsShort) {
+TEST_F(ServerConnection, MakesProducersWaitWhileMemoryIsShort) {
   static StoppableClock stoppable;  // outlives the log
   open_with(stoppable);
   const std::string address = serve();
   const std::string request = request_bytes(
-      produce_request(first_batch(RawClient(address), std::string(30'000, 'x')), -1), 3);
-  // The share of 1 MiB holds one request of each producer, but not two.
-  const MemoryBudget::Limit limit(4 << 20);
+      produce_request(first_batch(RawClient(address), std::string(15'000, 'x')), -1), 3);
+  // The share of 256 KiB holds a sixth of these requests.
+  const MemoryBudget::Limit limit(1 << 20);
   stoppable.set_stopped(true);
   std::vector<RawClient> producers;
-  for (int i = 0; i < 22; ++i) {
+  for (int i = 0; i < 50; ++i) {
     producers.emplace_back(address).send(request + request);
     await_reads(address);
   }
+  EXPECT_LE(MemoryBudget::process().used(MemoryUse::kConnections), 256U << 10U);
   stoppable.set_stopped(false);
   for (const RawClient& producer : producers) {
     EXPECT_TRUE(producer.receive().has_value() && producer.receive().has_value());
@@ -230,10 +284,10 @@ TEST_F(ServerConnection, ClosesAStalledClientOrElseTheLargestAboveTheShare) {
   static weir::testing::ManualClock clock;  // outlives the log
   open_with(clock);
   const std::string address = serve();
-  const MemoryBudget::Limit limit(512 << 10);  // the share is 128 KiB
+  const MemoryBudget::Limit limit(32 << 10);  // the share is 8 KiB
   const auto start_request = [&](std::size_t size) {
     RawClient client(address);
-    client.send(size_prefix(size) + std::string("\0\x12\0\0\0\0\0\x07\xff\xff", 10));
+    client.send(padded_request(size).substr(0, 14));
     await_reads(address);
     return client;
   };
@@ -241,18 +295,18 @@ TEST_F(ServerConnection, ClosesAStalledClientOrElseTheLargestAboveTheShare) {
   clock.advance(std::chrono::milliseconds(1));
   const RawClient second = start_request(100);
   clock.advance(std::chrono::milliseconds(1));
-  const RawClient largest = start_request(64 << 10);
+  const RawClient largest = start_request(4 << 10);
   std::vector<RawClient> others;
-  others.reserve(4);
+  others.reserve(5);
   for (int i = 0; i < 4; ++i) {
-    others.push_back(start_request(32 << 10));
+    others.push_back(start_request(2 << 10));
   }
   EXPECT_EQ(largest.receive(), std::nullopt);
   oldest.send(std::string(90, '\0'));
   EXPECT_TRUE(oldest.receive().has_value());
 
   clock.advance(std::chrono::seconds(2));
-  others.push_back(start_request(64 << 10));
+  others.push_back(start_request(4 << 10));
   EXPECT_EQ(second.receive(), std::nullopt);
 }
 
