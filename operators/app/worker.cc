@@ -377,13 +377,14 @@ Status Worker::process(Duration timeout) {
   const bool commits = tasks_.wants_commit() || committer_->wants_commit() ||
                        (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
   WEIR_TRY(commits ? commit() : publish_output_early());
+  // After a restart, loading the stores gets as much time as processing.
+  WEIR_TRY(tasks_.maintain(std::min(Duration(now - began), pacer_.until_due(core_.now()))));
   // The error may recur once the records are fetched again, or a store has loaded the same key.
   if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
       !tasks_.is_warming()) {
     failing_since_.reset();
   }
-  // After a restart, loading the stores gets as much time as processing.
-  return tasks_.maintain(std::min(Duration(now - began), pacer_.until_due(core_.now())));
+  return {};
 }
 
 // Every caller relies on a commit that leaves nothing half released.

@@ -154,7 +154,12 @@ Status StoreLifecycle::promote(std::span<const FlushedPartition> flushed) {
 }
 
 Status StoreLifecycle::maybe_checkpoint() {
-  if (const Status polled = store_->poll_checkpoint(); !polled.ok()) {
+  if (Status polled = store_->poll_checkpoint(); !polled.ok()) {
+    // Such a store cannot evict rows, and would attempt a checkpoint after every record.
+    if (polled.error().code() == Errc::kNoSpace &&
+        store_->dirty_bytes() > store_->memory_limit() / 2) {
+      return polled;
+    }
     WEIR_WARN("checkpoint failed store={} partition={} error=\"{}\"", name(),
               changelog().partition.value(), polled.error().to_string());
   }

@@ -57,6 +57,7 @@ class StoreLifecycle {
   Status promote(std::span<const FlushedPartition> flushed);
 
   // Starts a background checkpoint if one is due. A failed one is logged and loses nothing.
+  // Errors: kNoSpace if the disk is full and the changed rows fill the memory of the store.
   Status maybe_checkpoint();
   // Writes the committed state to disk and waits.
   Status checkpoint();

@@ -13,6 +13,7 @@
 #include <tbb/info.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdarg>
 #include <cstdio>
 #include <sys/resource.h>
@@ -39,6 +40,12 @@ int open_tables_max() {
   rlimit limit{};
   const rlim_t files = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
   return static_cast<int>(std::clamp<rlim_t>(files / 8, 512, 8192));
+}
+
+// A compaction needs spare space for about a dozen files, and a reader opens all of them. So their
+// size follows that of the database.
+std::uint64_t file_bytes_for(std::uint64_t database_bytes) {
+  return std::clamp<std::uint64_t>(std::bit_floor(database_bytes / 64), 512U << 10U, 1U << 30U);
 }
 
 rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions& settings,
@@ -72,14 +79,15 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   options.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(
       std::clamp<std::size_t>(cache.cache()->GetCapacity() / 2, 4U << 20U, 32U << 20U),
       cache.cache());
-  // Every checkpoint is a sorted run over the whole key range. Merging runs of similar size
-  // rewrites a row about half as often as leveled compaction does.
-  options.compaction_style = rocksdb::kCompactionStyleUniversal;
-  options.level0_file_num_compaction_trigger = 6;
-  // Runs accumulate during a long compaction, and a stop would affect every store.
+  // Leveled compaction replaces a few small files at a time, so it needs little spare space.
+  // Universal compaction rewrites rows less often, but writes a whole copy before it frees anything.
+  options.level_compaction_dynamic_level_bytes = true;
+  options.max_bytes_for_level_multiplier = 12;
+  options.max_bytes_for_level_base = 8U << 20U;
+  options.level0_file_num_compaction_trigger = 2;
+  // A stop would affect every store. CompactionWatch delays only the one that is behind.
   options.level0_slowdown_writes_trigger = 100;
   options.level0_stop_writes_trigger = 200;
-  options.compaction_options_universal.size_ratio = 20;
   options.compaction_readahead_size = 128U << 10U;
   options.max_manifest_file_size = 4U << 20U;
   options.compression = rocksdb::kNoCompression;
@@ -104,7 +112,10 @@ DatabaseCore::DatabaseCore(weir::FileSystem& files, std::string path,
       adapter_(std::make_shared<FileSystemAdapter>(files)),
       env_(rocksdb::NewCompositeEnv(adapter_)),
       block_cache_(BlockCache::open(settings.block_cache_bytes)),
-      options_(make_options(env_.get(), settings, *block_cache_)) {}
+      options_(make_options(env_.get(), settings, *block_cache_)) {
+  options_.listeners.push_back(compactions_);
+  options_.target_file_size_base = file_bytes_for(directory_bytes(files, path_));
+}
 
 DatabaseCore::~DatabaseCore() {
   const MutexLock lock(mutex_);
@@ -119,7 +130,7 @@ Result<std::unique_ptr<DatabaseCore>> DatabaseCore::open(
                  fmt::format("there are no checkpoints in {}; has the application run?", path));
   }
   if (const Status opened = core->open_database(settings.read_only); !opened.ok()) {
-    return with_recovery_advice(opened.error(), path);
+    return with_recovery_advice(with_space_advice(opened.error(), files, path, 0), path);
   }
   return core;
 }
@@ -176,6 +187,20 @@ std::vector<std::string> DatabaseCore::family_names() const {
     }
   }
   return names;
+}
+
+std::uint64_t DatabaseCore::fit_file_size(const FamilyHandle& family) {
+  constexpr std::uint64_t kFilesPerCompaction = 25;  // RocksDB's default
+  std::uint64_t database_bytes = 0;
+  db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &database_bytes);
+  const std::uint64_t bytes = file_bytes_for(database_bytes);
+  if (db_->GetOptions(family.get()).target_file_size_base != bytes) {
+    db_->SetOptions(family.get(),
+                    {{"target_file_size_base", std::to_string(bytes)},
+                     {"max_compaction_bytes", std::to_string(kFilesPerCompaction * bytes)}})
+        .PermitUncheckedError();  // the old size works too
+  }
+  return bytes;
 }
 
 Status DatabaseCore::make_family(const std::string& name) {

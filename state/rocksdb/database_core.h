@@ -1,6 +1,7 @@
 #pragma once
 
 #include "state/rocksdb/block_cache.h"
+#include "state/rocksdb/compaction_watch.h"
 #include "state/rocksdb/file_system_adapter.h"
 
 #include <weir/runtime/thread_annotations.h>
@@ -47,10 +48,13 @@ class DatabaseCore {
 
   rocksdb::DB& db() { return *db_; }
   BlockCache& block_cache() { return *block_cache_; }
+  CompactionWatch& compactions() { return *compactions_; }
   const rocksdb::Options& options() const { return options_; }
   // Null when there is none. Shared: calls in flight keep a family that clear() replaces.
   std::shared_ptr<FamilyHandle> family(const std::string& name) const;
   std::vector<std::string> family_names() const;
+  // Adapts the size of the family's new files to that of the database, and returns it.
+  std::uint64_t fit_file_size(const FamilyHandle& family);
   Status make_family(const std::string& name);
   Status drop_family(const std::string& name);
   // An empty family in the place of the old one.
@@ -67,6 +71,8 @@ class DatabaseCore {
   std::shared_ptr<FileSystemAdapter> adapter_;  // RocksDB's interface takes it shared
   std::unique_ptr<rocksdb::Env> env_;
   std::shared_ptr<BlockCache> block_cache_;  // shared with other databases
+  std::shared_ptr<CompactionWatch> compactions_ =
+      std::make_shared<CompactionWatch>();  // RocksDB shares it
   rocksdb::Options options_;
   std::unique_ptr<rocksdb::DB> db_;
   mutable Mutex mutex_;

@@ -6,7 +6,6 @@
 
 #include <fmt/core.h>
 #include <rocksdb/db.h>
-#include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/write_batch.h>
 
@@ -19,13 +18,17 @@
 namespace weir::state {
 namespace {
 
+// What a row takes in a file beyond its key and value, with its part of the filter and the index.
+constexpr std::size_t kRowOverheadBytes = 16;
+
 // An exception of RocksDB or of the standard library under it (out of memory) stops here.
 template <class Call>
 auto guarded(const DatabaseOwner& owner, const std::string& doing, Call call) -> decltype(call()) {
   try {
     auto result = call();
     if (!result.ok()) {
-      return with_recovery_advice(result.error(), owner.path());
+      return with_recovery_advice(with_space_advice(result.error(), owner.files(), owner.path(), 0),
+                                  owner.path());
     }
     return result;
   } catch (const std::exception& problem) {
@@ -220,47 +223,65 @@ Status RocksDbStore::writing(std::string_view what, Call call) {
 
 Status RocksDbStore::ingest(const std::function<bool(StoreChange&)>& next,
                             const StorePosition& position) {
-  return writing("ingest into",
-                 [&](DatabaseCore& core) { return ingest_file(core, next, position); });
+  std::uint64_t bytes = 0;
+  bool has_next = true;
+  const auto next_counted = [&](StoreChange& change) {
+    has_next = has_next && next(change);
+    bytes += has_next ? change.key.size() + change.value.size() + kRowOverheadBytes : 0;
+    return has_next;
+  };
+  Status ingested = writing("ingest into", [&](DatabaseCore& core) {
+    return ingest_files(core, next_counted, position);
+  });
+  if (ingested.ok() || ingested.error().code() != Errc::kNoSpace) {
+    return ingested;
+  }
+  for (StoreChange change; next_counted(change);) {
+  }
+  return with_space_advice(ingested.error(), owner_->files(), owner_->path(), bytes);
 }
 
-Status RocksDbStore::ingest_file(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
-                                 const StorePosition& position) {
-  const std::string path = temporary_path();
-  Status built = build_file(core, path, next, position);
+Status RocksDbStore::ingest_files(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
+                                  const StorePosition& position) {
+  WEIR_TRY(
+      to_status(core.compactions().await(core.db(), core.family(name_)->get()), doing("compact")));
+  std::vector<std::string> paths;
+  Status built = build_files(core, next, position, paths);
   if (built.ok()) {
     rocksdb::IngestExternalFileOptions options;
     options.move_files = true;  // FileSystemAdapter::LinkFile() renames
     options.write_global_seqno = false;
-    // Forces a new sequence number. Otherwise RocksDB 7.8 may give the file that of older rows, if
-    // the database still has the shape of leveled compaction (facebook/rocksdb#12257).
-    // Releasing a snapshot visits every column family, so a store without rows takes none.
-    std::optional<rocksdb::ManagedSnapshot> snapshot;
-    if (const auto before = read_position(core, name_); !before.ok() || before->has_value()) {
-      snapshot.emplace(&core.db());
-    }
-    built = to_status(core.db().IngestExternalFile(core.family(name_)->get(), {path}, options),
+    built = to_status(core.db().IngestExternalFile(core.family(name_)->get(), paths, options),
                       doing("ingest into"));
   }
   if (!built.ok()) {
-    owner_->files().remove_file(path).ignore("RocksDB may have it; a leftover is removed at open");
+    for (const std::string& path : paths) {
+      owner_->files().remove_file(path).ignore("RocksDB may have it; the next open removes others");
+    }
     return built;
   }
   owner_->wrote_position(name_, position);
   return {};
 }
 
-Status RocksDbStore::build_file(DatabaseCore& core, const std::string& path,
-                                const std::function<bool(StoreChange&)>& next,
-                                const StorePosition& position) {
+// A large checkpoint is cut into several files, so that it can be compacted in pieces.
+Status RocksDbStore::build_files(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
+                                 const StorePosition& position, std::vector<std::string>& paths) {
   const std::shared_ptr<FamilyHandle> family = core.family(name_);
   const std::string building = doing("build a file of");
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(), core.options(), family->get());
-  WEIR_TRY(to_status(writer.Open(path), building));
+  WEIR_TRY(to_status(writer.Open(paths.emplace_back(temporary_path())), building));
   WEIR_TRY(to_status(writer.Put(slice(kPositionKey), encode_position(position)), building));
   std::string key;
   StoreChange change;
+  const std::uint64_t file_bytes = core.fit_file_size(*family);
+  std::uint64_t finished_bytes = 0;
   while (next(change)) {
+    if (writer.FileSize() > std::max(file_bytes, finished_bytes / 8)) {
+      finished_bytes += writer.FileSize();
+      WEIR_TRY(to_status(writer.Finish(), building));
+      WEIR_TRY(to_status(writer.Open(paths.emplace_back(temporary_path())), building));
+    }
     key.assign(1, kUserPrefix);
     key += change.key;
     const rocksdb::Status added =
@@ -301,6 +322,7 @@ Status RocksDbStore::write_batch(DatabaseCore& core, const std::vector<StoreChan
 
 Status RocksDbStore::flush() {
   return writing("flush", [&](DatabaseCore& core) {
+    core.fit_file_size(*core.family(name_));
     return to_status(core.db().Flush(rocksdb::FlushOptions(), core.family(name_)->get()),
                      doing("flush"));
   });

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::state {
 
@@ -40,10 +41,11 @@ class RocksDbStore final : public CheckpointStore {
   // Runs a write; a failure is remembered, so that the next one opens the database again.
   template <class Call>
   Status writing(std::string_view what, Call call);
-  Status build_file(DatabaseCore& core, const std::string& path,
-                    const std::function<bool(StoreChange&)>& next, const StorePosition& position);
-  Status ingest_file(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
-                     const StorePosition& position);
+  // Adds the path of each file to `paths` before it creates the file.
+  Status build_files(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
+                     const StorePosition& position, std::vector<std::string>& paths);
+  Status ingest_files(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
+                      const StorePosition& position);
   Status write_batch(DatabaseCore& core, const std::vector<StoreChange>& changes,
                      const StorePosition& position);
 

@@ -2,12 +2,17 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <string>
 
 namespace weir::state {
 namespace {
 
 constexpr const char* kNoSpaceMark = "no space";
+// RocksDB's text from here on names a temporary file, and has the advice that suits a log.
+constexpr std::string_view kRocksDbIoMark = ": IO error";
+constexpr std::string_view kSpaceAdviceMark = ": the disk is full; ";
+constexpr std::uint64_t kSpareBytes = 8U << 20U;  // for the manifest and a memtable
 
 bool is_marked(const rocksdb::Status& status) {
   return status.IsIOError() && status.ToString().find(kNoSpaceMark) != std::string::npos;
@@ -62,6 +67,34 @@ Error with_recovery_advice(const Error& error, std::string_view path) {
                       "{1}.damaged and restart: the stores are rebuilt from their changelog "
                       "topics. If those were deleted, restore a backup instead",
                       error.message(), path)};
+}
+
+std::uint64_t directory_bytes(weir::FileSystem& files, const std::string& path) {
+  std::uint64_t bytes = 0;
+  if (const auto entries = files.list(path); entries.ok()) {
+    for (const DirectoryEntry& entry : *entries) {
+      const Result<FileInfo> info = files.info(join_path(path, entry.name));
+      bytes += info.ok() ? info->size : 0;
+    }
+  }
+  return bytes;
+}
+
+Error with_space_advice(const Error& error, weir::FileSystem& files, const std::string& path,
+                        std::uint64_t new_bytes) {
+  if (error.code() != Errc::kNoSpace) {
+    return error;
+  }
+  const std::uint64_t used_bytes = directory_bytes(files, path);
+  // The next rows, and a compaction of them and all others if those are in a few large files.
+  const std::uint64_t needed_bytes = new_bytes + std::max(new_bytes, used_bytes) + kSpareBytes;
+  const std::string& text = error.message();
+  return {
+      Errc::kNoSpace,
+      fmt::format("{}{}the state takes {} bytes and needs up to {} free bytes; free that much, "
+                  "or move the state directory to a larger disk",
+                  text.substr(0, std::min(text.find(kSpaceAdviceMark), text.find(kRocksDbIoMark))),
+                  kSpaceAdviceMark, used_bytes, needed_bytes)};
 }
 
 rocksdb::IOStatus to_io_status(const Error& error) {

@@ -20,14 +20,27 @@ struct SpilledRow {
   std::size_t size() const { return sizeof(SpilledRow) + key_size + value_size; }
 };
 
-// A place is the lap's parity in the highest bit, and the offset in these units plus one.
-constexpr std::size_t kSpillUnit = 16;
-constexpr SpillIndex::Place kOddLap = 1U << 31U;
-constexpr std::uint64_t kSpillFileBytesMax = std::uint64_t{kOddLap - 2} * kSpillUnit;
+// A place is the offset in these units plus one.
+constexpr std::size_t kSpillUnit = 8;
+constexpr std::uint64_t kSpillFileBytesMax = std::uint64_t{UINT32_MAX - 1} * kSpillUnit;
+constexpr std::size_t kSpilledRowBytesMax = 2 * (sizeof(SpilledRow) + UINT16_MAX);
 constexpr std::uint64_t kSpillFileBytesMin = 64U << 10U;
 constexpr std::size_t kSpillBufferBytesMax = 64U << 10U;
+// A sweep starts when this part of the file is outdated.
+constexpr std::size_t kOutdatedPart = 16;
+// A put() sweeps this many times its own size, which bounds the file's growth during a sweep.
+constexpr std::size_t kSweptPerByte = 128;
+constexpr std::size_t kSweptBytesMin = 32U << 10U;
 constexpr std::size_t kDiskCheckBytes = 1U << 20U;
 constexpr std::uint64_t kSpareDiskBytes = std::uint64_t{8} << 30U;
+
+std::size_t padded_to_spill_unit(std::size_t bytes) {
+  return (bytes + kSpillUnit - 1) / kSpillUnit * kSpillUnit;
+}
+
+SpillIndex::Place spill_place(std::uint64_t offset) {
+  return static_cast<SpillIndex::Place>((offset / kSpillUnit) + 1);
+}
 
 std::uint32_t spill_checksum(ByteView row) {
   return static_cast<std::uint32_t>(KeyValueStore::hash(row.substr(sizeof(SpilledRow::checksum))));
@@ -67,10 +80,7 @@ NullableBytes SpillFile::get(ByteView key, std::uint64_t hash) {
   if (place == SpillIndex::kNowhere) {
     return {};
   }
-  const std::uint64_t offset = std::uint64_t{(place & ~kOddLap) - 1} * kSpillUnit;
-  if (((place & kOddLap) != 0) != is_odd_lap_ && offset < head_) {
-    return {};  // overwritten in this lap
-  }
+  const std::uint64_t offset = std::uint64_t{place - 1} * kSpillUnit;
   ByteView row = read(offset, static_cast<std::size_t>(row_bytes_ * 1.5) + sizeof(SpilledRow));
   const SpilledRow header = spilled_header(row);
   if (row.size() < header.size()) {
@@ -85,37 +95,117 @@ NullableBytes SpillFile::get(ByteView key, std::uint64_t hash) {
 }
 
 void SpillFile::put(ByteView key, std::uint64_t hash, NullableBytes value) {
-  SpilledRow header{.key_size = static_cast<std::uint16_t>(key.size()),
-                    .value_size = static_cast<std::uint16_t>(value.size())};
-  const std::size_t size = (header.size() + kSpillUnit - 1) / kSpillUnit * kSpillUnit;
-  if (value.is_null() || key.size() > UINT16_MAX || value.size() > UINT16_MAX ||
-      !has_disk_space(size)) {
+  const std::size_t size = padded_to_spill_unit(sizeof(SpilledRow) + key.size() + value.size());
+  const bool is_kept = !value.is_null() && key.size() <= UINT16_MAX && value.size() <= UINT16_MAX &&
+                       head_ + size <= kSpillFileBytesMax && has_disk_space(size);
+  Status done;
+  if (is_kept) {
+    done = append(key, tag_of(hash), value.view());
+  } else {
     index_.erase(tag_of(hash));
-    return;
   }
-  if (const Status made = make_room(size); !made.ok()) {
+  if (done.ok()) {
+    done = sweep(std::max(kSweptBytesMin, is_kept ? kSweptPerByte * size : 0));
+  }
+  if (!done.ok()) {
     if (!std::exchange(has_warned_, true)) {
       WEIR_WARN("evicted rows are read from RocksDB, which is slower path={} error=\"{}\"",
-                place_.path, made.error().to_string());
+                place_.path, done.error().to_string());
     }
     is_disk_usable_ = false;
     clear();
-    return;
+  }
+}
+
+Status SpillFile::append(ByteView key, std::uint32_t tag, ByteView value) {
+  if (file_ == nullptr) {
+    WEIR_TRY_ASSIGN(file_, place_.files->open(place_.path, OpenMode::kCreateTruncate));
+    WEIR_TRY(place_.files->remove_file(place_.path));
+  }
+  SpilledRow header{.key_size = static_cast<std::uint16_t>(key.size()),
+                    .value_size = static_cast<std::uint16_t>(value.size())};
+  const std::size_t size = padded_to_spill_unit(header.size());
+  if (buffer_.size() + size > buffer_max_) {
+    WEIR_TRY(flush());
   }
   const std::size_t start = buffer_.size();
   buffer_.resize(start + size);
   char* const row = buffer_.data() + start;
   key.copy(row + sizeof(header), key.size());
-  value.view().copy(row + sizeof(header) + key.size(), value.size());
+  value.copy(row + sizeof(header) + key.size(), value.size());
   std::memcpy(row, &header, sizeof(header));
   header.checksum = spill_checksum({row, header.size()});
   std::memcpy(row, &header, sizeof(header));
 
-  const auto unit = static_cast<SpillIndex::Place>(head_ / kSpillUnit);
-  index_.put(tag_of(hash), (unit + 1) | (is_odd_lap_ ? kOddLap : 0));
+  const std::size_t indexed = index_.size();
+  index_.put(tag, spill_place(head_));
+  replaced_bytes_ += index_.size() > indexed ? 0 : size;
   head_ += size;
-  end_ = std::max(end_, head_);
+  ++rows_;
   row_bytes_ += (static_cast<double>(size) - row_bytes_) / (row_bytes_ == 0 ? 1 : 1024);
+  return {};
+}
+
+// The sizes of outdated rows are unknown. Their number misses a few large rows that change often.
+bool SpillFile::is_wasteful() const {
+  return head_ > kSpillFileBytesMin && (index_.size() < rows_ - (rows_ / kOutdatedPart) ||
+                                        replaced_bytes_ > head_ / kOutdatedPart);
+}
+
+Status SpillFile::sweep(std::size_t bytes) {
+  if (swept_ == 0) {
+    if (!is_wasteful()) {
+      return {};
+    }
+    replaced_bytes_ = 0;
+  }
+  if (swept_ + bytes + kSpilledRowBytesMax > head_ - buffer_.size()) {
+    WEIR_TRY(flush());
+  }
+  std::string rows;
+  const auto load = [&](std::size_t size) -> Status {
+    rows.resize(std::min<std::uint64_t>(size, head_ - swept_));
+    WEIR_TRY_ASSIGN(const std::size_t count, file_->read_at(swept_, rows));
+    rows.resize(count);
+    return {};
+  };
+  WEIR_TRY(load(bytes));
+  if (const std::size_t first = padded_to_spill_unit(spilled_header(rows).size()); first > bytes) {
+    WEIR_TRY(load(first));
+  }
+  std::size_t kept = 0;
+  std::size_t at = 0;
+  while (at < rows.size()) {
+    const SpilledRow header = spilled_header(ByteView(rows).substr(at));
+    const std::size_t size = padded_to_spill_unit(header.size());
+    if (at + size > rows.size()) {
+      break;
+    }
+    const std::uint32_t tag =
+        tag_of(KeyValueStore::hash(ByteView(rows).substr(at + sizeof(header), header.key_size)));
+    if (index_.find(tag) == spill_place(swept_ + at)) {
+      index_.put(tag, spill_place(kept_ + kept));
+      std::memmove(rows.data() + kept, rows.data() + at, size);
+      kept += size;
+    } else {
+      rows_ -= std::min<std::size_t>(rows_, 1);
+    }
+    at += size;
+  }
+  if (at == 0) {
+    return Error(Errc::kIo, "the spill file cannot be read");
+  }
+  if (kept_ != swept_ || kept != at) {
+    WEIR_TRY(file_->write_at(kept_, ByteView(rows).substr(0, kept)));
+  }
+  kept_ += kept;
+  swept_ += at;
+  if (swept_ < head_) {
+    return {};
+  }
+  swept_ = 0;
+  head_ = std::exchange(kept_, 0);
+  return file_->truncate(head_);
 }
 
 // The log and the checkpoints need the disk more.
@@ -133,26 +223,6 @@ bool SpillFile::has_disk_space(std::size_t bytes) {
   return is_disk_usable_;
 }
 
-Status SpillFile::make_room(std::size_t bytes) {
-  if (file_ == nullptr) {
-    WEIR_TRY_ASSIGN(file_, place_.files->open(place_.path, OpenMode::kCreateTruncate));
-    WEIR_TRY(place_.files->remove_file(place_.path));
-  }
-  const auto wanted = static_cast<std::uint64_t>(3 * row_bytes_) * index_.size();
-  const bool wraps =
-      head_ + bytes > std::max(end_, std::clamp(wanted, kSpillFileBytesMin, kSpillFileBytesMax));
-  if (wraps || buffer_.size() + bytes > buffer_max_) {
-    WEIR_TRY(flush());
-  }
-  if (wraps) {
-    is_odd_lap_ = !is_odd_lap_;
-    index_.erase_if(
-        [&](SpillIndex::Place place) { return ((place & kOddLap) != 0) == is_odd_lap_; });
-    head_ = 0;
-  }
-  return {};
-}
-
 Status SpillFile::flush() {
   WEIR_TRY(buffer_.empty() ? Status() : file_->write_at(head_ - buffer_.size(), buffer_));
   buffer_.clear();
@@ -168,7 +238,10 @@ void SpillFile::clear() {
   std::string().swap(buffer_);
   std::string().swap(read_);
   head_ = 0;
-  end_ = 0;
+  rows_ = 0;
+  replaced_bytes_ = 0;
+  kept_ = 0;
+  swept_ = 0;
 }
 
 }  // namespace weir::state

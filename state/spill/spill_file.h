@@ -13,11 +13,13 @@ namespace weir::state {
 
 // A lossy map of rows in a scratch file, in which a lookup is one small read (docs/adr/0043).
 //
-// The file is a ring that is never synced and has no name, so it ends with the process. A row that
-// cannot be written or read back intact is simply absent; get() never returns an outdated value.
+// Rows are appended. When 1/16 of the file is outdated, each put() also moves some current rows
+// towards its start, until the file can be cut. It is never synced and has no name, so it ends with
+// the process. A row that cannot be written or read back intact is simply absent; get() never
+// returns an outdated value.
 //
 // Threading: one thread at a time.
-// Bounds:    memory as set; on disk three times the size of the rows in the index, at most 32 GiB,
+// Bounds:    memory as set; on disk 1.1 times the size of the rows in the index, at most 32 GiB,
 //            and nothing while the free space is below both 8 GiB and a tenth of the disk.
 class SpillFile {
  public:
@@ -43,7 +45,10 @@ class SpillFile {
     return static_cast<std::uint32_t>(hash >> 32U);
   }
   bool has_disk_space(std::size_t bytes);
-  Status make_room(std::size_t bytes);
+  Status append(ByteView key, std::uint32_t tag, ByteView value);
+  bool is_wasteful() const;
+  // Continues the sweep over about this many bytes, or starts one if the file is wasteful.
+  Status sweep(std::size_t bytes);
   Status flush();
   ByteView read(std::uint64_t offset, std::size_t size);
 
@@ -54,8 +59,12 @@ class SpillFile {
   std::size_t buffer_max_ = 0;
   std::string read_;
   std::uint64_t head_ = 0;  // the offset of the next row
-  std::uint64_t end_ = 0;   // the highest that head_ has been
-  bool is_odd_lap_ = false;
+  std::size_t rows_ = 0;    // in the file, including outdated ones
+  // Of the rows that have replaced others since the last sweep began.
+  std::uint64_t replaced_bytes_ = 0;
+  // During a sweep, the bytes from kept_ to swept_ are unused. Otherwise both are 0.
+  std::uint64_t kept_ = 0;
+  std::uint64_t swept_ = 0;
   double row_bytes_ = 0;             // a moving average
   std::size_t unchecked_bytes_ = 0;  // how much may be offered before the disk is checked again
   bool is_disk_usable_ = true;

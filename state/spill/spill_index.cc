@@ -95,17 +95,6 @@ void SpillIndex::erase(std::uint32_t tag) {
   }
 }
 
-void SpillIndex::erase_if(const std::function<bool(Place)>& is_lost) {
-  for (std::size_t i = 0; i < bucket_count_; ++i) {
-    for (Slot& slot : buckets_[i].slots) {
-      if (slot.place != kNowhere && is_lost(slot.place)) {
-        slot = Slot();
-        --size_;
-      }
-    }
-  }
-}
-
 void SpillIndex::clear() {
   buckets_ = {};
   bucket_count_ = 0;

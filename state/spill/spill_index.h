@@ -5,7 +5,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 
 namespace weir::state {
 
@@ -29,7 +28,6 @@ class SpillIndex {
   Place find(std::uint32_t tag) const;
   void put(std::uint32_t tag, Place place);
   void erase(std::uint32_t tag);
-  void erase_if(const std::function<bool(Place)>& is_lost);
   void clear();
 
  private:

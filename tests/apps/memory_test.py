@@ -9,6 +9,7 @@ import re
 import resource
 import socket
 import struct
+import subprocess
 from unittest import mock
 
 import metrics_test
@@ -68,7 +69,8 @@ class SlowClients(metrics_test.MetricsCase):
                 used.append(self.used())
         seen = metrics_test.Scrape(self.metrics)
         self.assertEqual(seen.values("weir_memory_max_bytes"), [self.BUDGET])
-        self.assertGreater(seen.values("weir_server_connections_dropped_total")[0], 500)
+        # Most of the 500 readers are closed. Most of the half requests wait in their sockets.
+        self.assertGreater(seen.values("weir_server_connections_dropped_total")[0], 400)
         self.assertGreater(max(used), self.SHARE / 2)
         self.assertLessEqual(max(used), self.SHARE + 20 * MIB)  # the largest response does not count
         self.assertLessEqual(self.peak_resident(), self.BUDGET)
@@ -76,6 +78,29 @@ class SlowClients(metrics_test.MetricsCase):
     def test_a_request_larger_than_the_share_is_answered(self) -> None:
         self.assertEqual(self.healthy.call(18, 0, bytes(2 * self.SHARE)).take("h"), 0)
         wait_until(lambda: self.used() == 0)
+
+
+class FullStateDisk(Case):
+    def mount(self, options: str) -> None:
+        done = subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", self.disk], capture_output=True,
+                              check=False)
+        if done.returncode != 0:
+            self.skipTest(f"no tmpfs here: {done.stderr.decode()}")
+
+    def test_a_pipeline_stops_and_continues_with_the_space_that_it_names(self) -> None:
+        self.disk = pathlib.Path(self.folder, "disk")
+        self.disk.mkdir()
+        self.mount(f"size={MIB}")
+        self.addCleanup(subprocess.run, ["umount", "-l", self.disk], check=False)
+        rng = random.Random(SEED)
+        text = "\n".join("".join(rng.choices("abcdefgh", k=400)) for _ in range(6000)).encode()
+        self.weir("topic", "create", "lines")
+        self.weir("produce", "lines", stdin=text)
+        options = ("--state-dir", str(self.disk), *SMALL, "--config", "task.timeout.ms=300")
+        self.word_count(*options, code=1)
+        needed = int(re.search(r"the disk is full; .* needs up to (\d+) free bytes", self.stderr)[1])
+        self.mount(f"remount,size={MIB + needed}")
+        self.assertEqual(table(self.word_count(*options)), expected_table(text))
 
 
 class Results(Case):

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <string>
 
 namespace weir::state::rocksdb_checkpoints_test {
 namespace {
@@ -132,6 +133,55 @@ TEST(RocksDbCheckpoints, TakesTheNextIngestAfterTheDiskWasFull) {
   ASSERT_TRUE(done.ok()) << done.error().to_string();
   EXPECT_EQ(store->get("a").value(), "3");
   EXPECT_EQ(scan->key(), "a");
+}
+
+// Writes `value` to every `step`th of 4,000 keys, starting with `first`.
+Status ingest_every(CheckpointStore& store, std::size_t first, std::size_t step,
+                    const std::string& value) {
+  std::size_t row = first;
+  std::string key;
+  return store.ingest(
+      [&](StoreChange& change) {
+        key = std::to_string(10'000 + row);
+        change = {.key = key, .value = ByteView(value)};
+        return std::exchange(row, row + step) < 4'000;
+      },
+      position_at(first));
+}
+
+TEST(RocksDbCheckpoints, UpdatesAllRowsOnADiskOfTwiceTheirSize) {
+  MemoryFileSystem files;
+  files.set_capacity(2 * 4'000 * 6'000);
+  const auto owner = open(files);
+  auto store = owner->open_store("counts-0").value();
+  for (const char fill : {'a', 'b', 'c'}) {
+    for (std::size_t part = 0; part < 6; ++part) {
+      const Status done = ingest_every(*store, part, 6, std::string(6'000, fill));
+      ASSERT_TRUE(done.ok()) << done.error().to_string();
+    }
+  }
+  for (int row = 0; row < 4'000; row += 7) {
+    ASSERT_EQ(store->get(std::to_string(10'000 + row)).value(), std::string(6'000, 'c'));
+  }
+}
+
+TEST(RocksDbCheckpoints, AFullDiskNamesTheSpaceThatLetsItContinue) {
+  MemoryFileSystem files;
+  files.set_capacity(1'000'000);
+  const auto owner = open(files);
+  auto store = owner->open_store("counts-0").value();
+  const std::string value(3'000, 'v');
+
+  const Status full = ingest_every(*store, 0, 1, value);
+
+  ASSERT_FALSE(full.ok());
+  const std::string& text = full.error().message();
+  const std::size_t at = text.find("needs up to ");
+  ASSERT_NE(at, std::string::npos) << text;
+  const std::uint64_t needed = std::stoull(text.substr(at + 12));
+  EXPECT_LT(needed, 3U * 12'000'000);
+  files.set_capacity(needed);
+  EXPECT_TRUE(ingest_every(*store, 0, 1, value).ok());
 }
 
 TEST(RocksDbCheckpoints, TellsAStoreThatItsDatabaseWasRemoved) {

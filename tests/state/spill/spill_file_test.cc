@@ -79,7 +79,27 @@ TEST_F(SpillFileTest, ForgetsTheOldValueOfARowThatIsTooLarge) {
   EXPECT_EQ(get("a"), std::nullopt);
 }
 
-// Few keys and many writes make the ring wrap dozens of times.
+// 10,000 rows have 1.1 MB of keys and values.
+TEST_F(SpillFileTest, KeepsItsRowsInLittleMoreThanTheirSizeAndShrinks) {
+  constexpr std::uint64_t kDiskBytes = 100'000'000;
+  files_.set_capacity(kDiskBytes);
+  const auto used = [&] { return kDiskBytes - files_.disk_space("state")->available_bytes; };
+  fill(10'000);
+  Rng rng(weir::testing::given_seed().value_or(1));
+  for (int step = 0; step < 20'000; ++step) {
+    const auto row = static_cast<int>(rng.below(10'000));
+    put(std::to_string(row), value_of(row));
+    ASSERT_LT(used(), 1'450'000U) << step;
+  }
+  EXPECT_GT(present(10'000), 9'800);
+  for (int row = 1'000; row < 10'000; ++row) {
+    spill_.put(std::to_string(row), KeyValueStore::hash(std::to_string(row)), {});
+  }
+  EXPECT_LT(used(), 200'000U);
+  EXPECT_GT(present(1'000), 980);
+}
+
+// Few keys and many writes cause dozens of sweeps.
 TEST_F(SpillFileTest, NeverReturnsAnOutdatedValue) {
   Rng rng(weir::testing::given_seed().value_or(1));
   std::map<std::string, std::string> model;

@@ -1,0 +1,63 @@
+#include "state/rocksdb/compaction_watch.h"
+
+#include <weir/runtime/clock.h>
+
+#include <rocksdb/metadata.h>
+
+#include <algorithm>
+#include <chrono>
+
+namespace weir::state {
+namespace {
+
+constexpr Duration kCompactionWaitMax = std::chrono::seconds(10);
+// The files of a compaction count as busy until shortly after its notice.
+constexpr Duration kCompactionPoll = std::chrono::milliseconds(20);
+constexpr std::uint64_t kNewerBytesFree = 2U << 20U;
+
+bool is_behind(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  rocksdb::ColumnFamilyMetaData files;
+  db.GetColumnFamilyMetaData(family, &files);
+  const std::uint64_t last_bytes = files.levels.back().size;
+  if (files.size - last_bytes <= std::max(kNewerBytesFree, last_bytes / 12)) {
+    return false;
+  }
+  std::uint64_t is_pending = 0;
+  db.GetIntProperty(family, rocksdb::DB::Properties::kCompactionPending, &is_pending);
+  return is_pending != 0 || std::ranges::any_of(files.levels, [](const auto& level) {
+           return std::ranges::any_of(level.files, &rocksdb::SstFileMetaData::being_compacted);
+         });
+}
+
+}  // namespace
+
+rocksdb::Status CompactionWatch::await(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  const MonotonicTime deadline = system_clock().monotonic() + kCompactionWaitMax;
+  std::uint64_t seen = ended();
+  while (is_behind(db, family) && system_clock().monotonic() < deadline) {
+    const MutexLock lock(mutex_);
+    if (ended_ == seen) {
+      changed_.wait_for(mutex_, kCompactionPoll);
+    }
+    if (ended_ != seen && last_.IsIOError()) {
+      return last_;
+    }
+    seen = ended_;
+  }
+  return rocksdb::Status::OK();
+}
+
+std::uint64_t CompactionWatch::ended() {
+  const MutexLock lock(mutex_);
+  return ended_;
+}
+
+void CompactionWatch::OnCompactionCompleted(rocksdb::DB* /*db*/,
+                                            const rocksdb::CompactionJobInfo& info) {
+  const MutexLock lock(mutex_);
+  ++ended_;
+  last_ = info.status;
+  changed_.notify_all();
+}
+
+}  // namespace weir::state
