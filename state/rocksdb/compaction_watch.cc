@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kCompactionWaitMax = std::chrono::seconds(10);
 // The files of a compaction count as busy until shortly after its notice.
 constexpr Duration kCompactionPoll = std::chrono::milliseconds(20);
-constexpr std::uint64_t kNewerBytesFree = 2U << 20U;
+constexpr std::uint64_t kNewerBytesFree = 1U << 20U;
 
 bool is_behind(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
   rocksdb::ColumnFamilyMetaData files;

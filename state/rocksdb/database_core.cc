@@ -83,7 +83,7 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   // Universal compaction rewrites rows less often, but writes a whole copy before it frees anything.
   options.level_compaction_dynamic_level_bytes = true;
   options.max_bytes_for_level_multiplier = 12;
-  options.max_bytes_for_level_base = 8U << 20U;
+  options.max_bytes_for_level_base = 1U << 20U;  // every level may hold this much
   options.level0_file_num_compaction_trigger = 2;
   // A stop would affect every store. CompactionWatch delays only the one that is behind.
   options.level0_slowdown_writes_trigger = 100;
