@@ -74,10 +74,10 @@ void define_topic_alter(CommandLine& line, CLI::App& topic) {
   auto [command, options] = line.add(
       topic,
       {"alter",
-       "Change settings, or add partitions as Kafka does",
+       "Change settings, or add partitions",
        {"weir topic alter orders --config retention.ms=86400000 --delete-config segment.ms",
         "weir topic alter logs --partitions 5"},
-       "For a topic with keys, use `weir topic grow`, which keeps them in order."},
+       "Keys stay in order if they reveal the partitioner and the number is a multiple."},
       topic_alter);
   add_topic_name(command, options.name);
   command.add_option("--partitions", options.partitions, "New, larger number of partitions")

@@ -19,7 +19,7 @@ struct GrowthRequest {
 };
 
 enum class GrowthMethod : std::uint8_t {
-  kSealed,   // the log drives the phases and refuses misplaced keys
+  kSealed,   // the log drives the phases
   kWatched,  // this process watches the parents and records the cuts
 };
 

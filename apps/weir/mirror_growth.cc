@@ -90,7 +90,7 @@ class MirrorGrowth {
     }
   }
 
-  // After its first growth, the target refuses a key that is not in its current partition.
+  // After its first growth, the target's readers expect each key in its current partition.
   Status follow_target() {
     if (target_.growth.steps.empty()) {
       return {};

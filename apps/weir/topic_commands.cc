@@ -10,7 +10,9 @@
 #include "apps/weir/commands.h"
 #include "apps/weir/growth_driver.h"
 #include "apps/weir/report_access.h"
+#include "apps/weir/topic_grow_command.h"
 
+#include <weir/runtime/internal/key_sample.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -155,12 +157,52 @@ void warn_of_capped_min_isr(const TopicDescription& topic) {
   }
 }
 
+// The hash by which the topic grows in order, if it can.
+std::optional<weir::internal::KeyHash> key_hash_for_growth(Backend& log,
+                                                           const TopicDescription& topic,
+                                                           std::int32_t partitions) {
+  using weir::internal::kKeyHashSetting;
+  if (const auto named = topic.config.find(kKeyHashSetting); named != topic.config.end()) {
+    return weir::internal::parse_key_hash(named->second);
+  }
+  const auto grown = weir::internal::describe_growth(log, topic.name);
+  if (!grown.ok() || grown->hash) {
+    return grown.ok() && partitions % topic.partitions == 0 ? grown->hash : std::nullopt;
+  }
+  if (!weir::internal::may_infer_key_hash(topic, partitions)) {
+    return std::nullopt;
+  }
+  const auto sample = weir::internal::KeySample::read(log, topic.name, *grown);
+  return sample.ok() ? sample->revealed() : std::nullopt;
+}
+
+Status grow_by_hash(LogHandle& log, GrowthRequest request) {
+  if (log.embedded() != nullptr) {
+    request.notice = {};  // no application is running
+  }
+  const auto on_phase = [&](const weir::internal::GrowthStep& step, GrowthMethod method) {
+    if (method == GrowthMethod::kWatched && step.phase == weir::internal::GrowthPhase::kAnnounced) {
+      say("Waiting until producers use the new count. After an interruption, run `weir topic "
+          "grow`.\n");
+    }
+  };
+  WEIR_TRY(grow_in_order(log.backend(), request, {on_phase}));
+  report_misplaced(log.backend(), request.topic);
+  return {};
+}
+
 Status add_partitions(LogHandle& log, const std::string& name, std::int32_t partitions,
                       OrderedGrowth ordered) {
   WEIR_TRY_ASSIGN(TopicDescription topic, log.admin().describe_topic(name));
-  const auto hash = weir::internal::parse_key_hash(topic.config[weir::internal::kKeyHashSetting]);
-  if (hash && partitions > topic.partitions) {
-    return grow_in_order(log.backend(), {name, partitions, *hash}, {});
+  if (const auto hash = partitions > topic.partitions
+                            ? key_hash_for_growth(log.backend(), topic, partitions)
+                            : std::nullopt) {
+    Status grown = grow_by_hash(log, {name, partitions, *hash});
+    // The permission to add partitions does not include that to record the cuts.
+    if (grown.ok() || grown.error().code() != Errc::kUnauthorized ||
+        topic.config.contains(weir::internal::kKeyHashSetting)) {
+      return grown;
+    }
   }
   // A log in this process would give the warning below a second time.
   const LogLevel level = log_level();

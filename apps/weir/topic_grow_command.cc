@@ -7,10 +7,10 @@
 #include "apps/lib/report/topic_report.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/growth_driver.h"
-#include "apps/weir/key_sample.h"
 
 #include <weir/operators/application_state.h>
 #include <weir/runtime/internal/growth_record.h>
+#include <weir/runtime/internal/key_sample.h>
 
 #include <fmt/core.h>
 
@@ -25,6 +25,7 @@ using weir::internal::GrownTopic;
 using weir::internal::GrowthPhase;
 using weir::internal::GrowthStep;
 using weir::internal::KeyHash;
+using weir::internal::KeySample;
 
 template <class... Args>
 Error growth_refusal(fmt::format_string<Args...> format, Args&&... args) {
@@ -53,8 +54,7 @@ Status check_not_internal(LogHandle& log, const TopicGrowOptions& options) {
   if (name.ends_with(".dlq") && !options.force) {
     return growth_refusal(
         "topic {} has the name of a dead-letter topic, whose records are placed by session and "
-        "would "
-        "be refused after the growth; it need not grow with its input. Add --force if no session "
+        "not by key; it need not grow with its input. Add --force if no session "
         "processor or lanes write to it",
         name);
   }
@@ -69,7 +69,7 @@ Status check_not_internal(LogHandle& log, const TopicGrowOptions& options) {
   return {};
 }
 
-// With the wrong hash, the log would refuse the producers' records after the growth.
+// With the wrong hash, the producers' records would count as misplaced.
 Result<KeyHash> choose_key_hash(Backend& log, const GrownTopic& topic,
                                 const TopicGrowOptions& options) {
   const std::optional<KeyHash> named =
@@ -78,30 +78,30 @@ Result<KeyHash> choose_key_hash(Backend& log, const GrownTopic& topic,
       (named && options.force)) {
     return named.value_or(KeyHash::kMurmur2);
   }
-  WEIR_TRY_ASSIGN(KeySample sample, sample_keys(log, options.name, topic));
+  WEIR_TRY_ASSIGN(const KeySample sample, KeySample::read(log, options.name, topic));
   if (named && !sample.fits(*named)) {
     return growth_refusal(
         "the key at {} was not placed by {}; specify the producers' --key-hash, or add --force if "
         "all of them use {} now",
-        sample.misfits[*named], name_of(*named), name_of(*named));
+        sample.misfit(*named), name_of(*named), name_of(*named));
   }
   if (named) {
     return *named;
   }
-  if (sample.misfits.size() == 2) {
+  if (!sample.fits(KeyHash::kMurmur2) && !sample.fits(KeyHash::kCrc32)) {
     return growth_refusal(
         "the keys of topic {} fit neither murmur2 (see {}) nor crc32 (see {}), so they cannot be "
         "kept in order. If all producers use one of these now, specify --key-hash and --force; "
         "otherwise copy the topic with `weir mirror --partitions`",
-        options.name, sample.misfits[KeyHash::kMurmur2], sample.misfits[KeyHash::kCrc32]);
+        options.name, sample.misfit(KeyHash::kMurmur2), sample.misfit(KeyHash::kCrc32));
   }
-  if (sample.misfits.empty() && sample.keys > 0) {
+  if (sample.fits(KeyHash::kMurmur2) && sample.fits(KeyHash::kCrc32) && sample.has_keys()) {
     return growth_refusal(
         "the keys of topic {} fit both hashes; specify --key-hash murmur2 if its producers use "
         "Weir or Java, or --key-hash crc32 if they use librdkafka's default partitioner",
         options.name);
   }
-  if (sample.keys == 0) {
+  if (!sample.has_keys()) {
     say("{0}: warning: topic {1} has no keys, so murmur2 is assumed; producers that use librdkafka "
         "need partitioner=murmur2_random\n",
         kProgram, options.name);
@@ -157,24 +157,13 @@ report::Json warn_of_groups_behind(LogHandle& log, const std::string& topic,
 
 void show_phase(const GrowthStep& step, GrowthMethod method, const TopicGrowOptions& options) {
   if (step.phase == GrowthPhase::kSealed) {
-    say("Sealed: the old partitions refuse keys that have moved.\n");
+    say("Sealed: recording where the old partitions end.\n");
   } else if (step.phase == GrowthPhase::kAnnounced && method == GrowthMethod::kSealed) {
     say("Announced {} partitions: waiting until producers use them.\n", step.to);
   } else if (step.phase == GrowthPhase::kAnnounced) {
     say("Announced {} partitions: waiting until no producer has used the old count for {} s.\n",
         step.to, options.wait_seconds);
   }
-}
-
-std::string guarantee_text(GrowthMethod method) {
-  return method == GrowthMethod::kSealed
-             ? "Every key keeps its order and its state."
-             : fmt::format(
-                   "This log cannot refuse a producer that still uses the old count. Every key "
-                   "keeps "
-                   "its state, and the order of each producer that has switched by now. Readers "
-                   "need the permission to read topic {}.",
-                   weir::internal::kGrowthTopic);
 }
 
 Status grow_and_report(LogHandle& log, const CommonOptions& common,
@@ -214,14 +203,48 @@ Status grow_and_report(LogHandle& log, const CommonOptions& common,
     json["keyHash"] = name_of(request.hash);
     json["sealed"] = method == GrowthMethod::kSealed;
     json["groupsBehind"] = warn_of_groups_behind(log, options.name, *step);
-    text = fmt::format("Grew topic {} from {} to {} partitions, by {}.\n{}", options.name,
-                       step->from, step->to, name_of(request.hash), guarantee_text(method));
+    text = fmt::format("Grew topic {} from {} to {} partitions, by {}.", options.name, step->from,
+                       step->to, name_of(request.hash));
+  }
+  if (step && method == GrowthMethod::kWatched) {
+    text += fmt::format("\nReaders need the permission to read topic {}.",
+                        weir::internal::kGrowthTopic);
+  }
+  if (const std::optional<std::uint64_t> misplaced =
+          report_misplaced(log.backend(), options.name)) {
+    json["misplacedRecords"] = *misplaced;
+    text += fmt::format(
+        "\nMisplaced records so far: {}. Run the command again to count later ones.", *misplaced);
   }
   Output().line(common.format == Format::kJson ? report::json_text(json) : text);
   return {};
 }
 
 }  // namespace
+
+std::optional<std::uint64_t> report_misplaced(Backend& log, const std::string& topic) {
+  constexpr std::int64_t kOffsetsMax = 100'000;
+  const Result<GrownTopic> grown = weir::internal::describe_growth(log, topic);
+  if (grown.ok() && (!grown->hash || grown->growth.steps.empty())) {
+    return std::nullopt;
+  }
+  const Result<weir::internal::MisplacedCount> count =
+      grown.ok() ? count_misplaced(log, topic, grown->hash.value_or(KeyHash::kMurmur2),
+                                   grown->growth.steps.back(), kOffsetsMax)
+                 : grown.error();
+  if (!count.ok()) {
+    say("{}: warning: misplaced records are not counted: {}\n", kProgram,
+        escaped(count.error().message()));
+    return std::nullopt;
+  }
+  if (count->records > 0) {
+    say("{}: warning: producers have placed {}{} of topic {} by the old count since the cuts. They "
+        "are stored, but may be read out of order; restart those producers if the number rises\n",
+        kProgram, count->is_complete ? "" : "at least ", count_with_noun(count->records, "record"),
+        topic);
+  }
+  return count->records > 0 || count->is_complete ? std::optional(count->records) : std::nullopt;
+}
 
 int topic_grow(const CommonOptions& common, const TopicGrowOptions& options) {
   return with_log_for_transfer(common, Access::kWrite, [&](LogHandle& log) {

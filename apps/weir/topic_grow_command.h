@@ -2,7 +2,10 @@
 
 #include "apps/cli/options.h"
 
+#include <weir/runtime/backend.h>
+
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace weir::cli {
@@ -15,5 +18,9 @@ struct TopicGrowOptions {
   bool force = false;
 };
 int topic_grow(const CommonOptions& common, const TopicGrowOptions& options);
+
+// Counts the records that have missed the cuts of the topic's last growth, and warns if there are any.
+// nullopt if there are no cuts, or the number is not known.
+std::optional<std::uint64_t> report_misplaced(Backend& log, const std::string& topic);
 
 }  // namespace weir::cli

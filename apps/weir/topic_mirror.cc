@@ -4,6 +4,7 @@
 #include "apps/weir/mirror_growth.h"
 #include "apps/weir/mirror_placement.h"
 
+#include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
@@ -80,6 +81,22 @@ Result<std::int64_t> sum_of_end_offsets(Admin& admin, const TopicDescription& to
     sum += at.high_watermark.value();
   }
   return sum;
+}
+
+// Records that were placed by the count of `target` must be copied again if they may have missed
+// the cuts of a later growth.
+Status check_not_sealed(Admin& admin, const TopicDescription& target) {
+  const internal::CurrentMetadata required;
+  Result<TopicDescription> now = admin.describe_topic(target.name);
+  const auto growth =
+      internal::TopicGrowth::parse(now.ok() ? now->config[internal::kGrowthSetting] : "");
+  const auto is_sealed_since = [&target](const internal::GrowthStep& step) {
+    return step.to > target.partitions && step.phase != internal::GrowthPhase::kAnnounced;
+  };
+  if (growth.ok() && std::ranges::any_of(growth->steps, is_sealed_since)) {
+    return Error(Errc::kUnavailable, fmt::format("target topic {} is growing", target.name));
+  }
+  return {};
 }
 
 }  // namespace
@@ -349,11 +366,7 @@ Result<std::uint64_t> TopicMirror::step(Duration timeout) {
   WEIR_TRY(follow_growth());
   Result<std::uint64_t> copied = copy_and_commit(timeout);
   if (!copied.ok() && copied.error().code() == Errc::kInvalidRecord) {
-    // A partition that was sealed meanwhile refuses the keys that have moved.
-    const Result<TopicDescription> now = context_.target.admin().describe_topic(target_.name);
-    if (now.ok() && now->partitions > target_.partitions) {
-      return Error(Errc::kUnavailable, fmt::format("target topic {} is growing", target_.name));
-    }
+    WEIR_TRY(check_not_sealed(context_.target.admin(), target_));  // with weir.ordered
   }
   return copied;
 }
@@ -375,6 +388,7 @@ Result<std::uint64_t> TopicMirror::copy_and_commit(Duration timeout) {
   while (arrived && system_clock().monotonic() < deadline) {
     WEIR_TRY_ASSIGN(arrived, read(std::chrono::milliseconds(is_caught_up() ? 0 : 20)));
   }
+  WEIR_TRY(check_not_sealed(context_.target.admin(), target_));
   WEIR_TRY(commit());
   return static_cast<std::uint64_t>(position_.records - before);
 }

@@ -32,14 +32,14 @@ std::optional<ParentFacts> parent_facts(const PartitionView& log, LeaderEpoch ep
   if (!placement.is_growing() || !placement.is_open(partition)) {
     return std::nullopt;
   }
-  return ParentFacts{partition, epoch, placement.enforced == placement.partitions,
+  return ParentFacts{partition, epoch, placement.sealed == placement.partitions,
                      log.traffic().misplaced_batches(), log.offsets().log_end};
 }
 
 ParentReport ParentWatch::observe(const ParentFacts& facts, MonotonicTime now) {
   if (!last_change_ || last_change_->leader_epoch != facts.leader_epoch ||
       last_change_->is_sealed != facts.is_sealed ||
-      last_change_->misplaced_batches != facts.misplaced_batches) {
+      (!facts.is_sealed && last_change_->misplaced_batches != facts.misplaced_batches)) {
     last_change_ = facts;
     replicated_since_.reset();
   }
@@ -98,7 +98,7 @@ GrowthControl::Change GrowthControl::advance(const MetadataImage& image, const U
                                 topic->name)
                   : fmt::format(
                         "the growth stops waiting for a partition that is unavailable or still "
-                        "receives misplaced keys, which are refused from now on; check that "
+                        "receives misplaced keys; check that "
                         "all producers use the partitioner of weir.key.hash partition={}-{}",
                         topic->name, ends.size());
   }

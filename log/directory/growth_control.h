@@ -30,7 +30,7 @@ struct ParentReport {
   PartitionId partition;
   LeaderEpoch leader_epoch;
   bool is_sealed = false;
-  // kNoOffset until the parent is ready for the next phase. No misplaced key lies at or above it.
+  // kNoOffset until the parent is ready for the next phase. A misplaced key above it came too late.
   Offset end = kNoOffset;
 
   friend bool operator==(const ParentReport&, const ParentReport&) = default;

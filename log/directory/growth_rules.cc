@@ -2,6 +2,7 @@
 
 #include "log/directory/directory_layout.h"
 #include "log/format/metadata/config_records.h"
+#include "log/storage/partition/topic_settings.h"
 
 #include <fmt/core.h>
 
@@ -55,11 +56,12 @@ KeyPlacement key_placement_of(const TopicImage& topic) {
     return placement;
   }
   placement.hash = *hash;
+  placement.is_strict = is_ordered_topic(topic.config);
   placement.partitions = last.to;
   if (last.phase != weir::internal::GrowthPhase::kAnnounced) {
-    placement.enforced = last.to;
+    placement.sealed = last.to;
   } else if (steps.size() > 1 && steps[steps.size() - 2].to == last.from) {
-    placement.enforced = last.from;
+    placement.sealed = last.from;
   }
   return placement;
 }

@@ -11,9 +11,8 @@ namespace weir::internal {
 Status MisplacedKeys::update(const TopicPartition& partition, const InputGrowth::Topic& topic,
                              std::optional<Check>& check) const {
   const std::int32_t number = partition.partition.value();
-  const bool is_checked_by_log = topic.grows_in_order && topic.step.has_value();
   const std::int32_t parents = topic.step ? topic.step->from : topic.partitions / 2;
-  if (topic.partitions <= topic.families || is_checked_by_log || number >= parents) {
+  if (topic.partitions <= topic.families || number >= parents) {
     check.reset();
   } else if (topic.step.has_value()) {
     const std::vector<Offset>& cuts = topic.step->cuts;

@@ -21,6 +21,17 @@ constexpr Duration kCutWaitPoll = std::chrono::milliseconds(100);
 constexpr Duration kFirstFamilyNotice = std::chrono::seconds(5);
 constexpr Duration kNextFamilyNotice = std::chrono::seconds(30);
 
+// Without recorded cuts, a stale producer's records cannot be told from those before the growth.
+void warn_if_grown_without_cuts(Backend& log, const std::string& group, const std::string& topic) {
+  const Result<GrownTopic> grown = describe_growth(log, topic);
+  if (grown.ok() && !grown->hash.has_value()) {
+    WEIR_WARN(
+        "partitions were added without cuts, so sessions can be out of order if a producer kept "
+        "the old count for a while; use `weir topic grow` next time group={} topic={}",
+        group, topic);
+  }
+}
+
 }  // namespace
 
 Status FamilySource::assign(std::vector<TopicPartition> partitions) {
@@ -100,7 +111,13 @@ bool FamilySource::at_end(std::uint32_t assignment) const {
 
 void FamilySource::note_offset(const TopicPartition& partition, const CommittedOffset& offset,
                                Origin origin) {
-  offsets_.insert_or_assign(partition, Known{offset, origin});
+  const bool is_new = offsets_.insert_or_assign(partition, Known{offset, origin}).second;
+  if (const FamilyLayout& layout = group_.layout(partition.topic);
+      is_new && origin == Origin::kOffsetReset &&
+      partition.partition.value() == layout.partitions - 1 &&
+      (layout.has_children() || layout.has_gated())) {
+    warn_if_grown_without_cuts(log_, shared_.options.group, partition.topic);
+  }
   if (const auto found = members_.find(partition);
       found != members_.end() && found->second.turns != nullptr) {
     found->second.turns->set_committed(partition.partition, offset.offset);

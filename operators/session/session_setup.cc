@@ -18,10 +18,11 @@ namespace {
 void warn_if_keys_are_checked(Admin& admin, const std::string& dead_letters) {
   Result<TopicDescription> topic = admin.describe_topic(dead_letters);
   if (topic.ok() && topic->config.contains(kGrowthSetting) &&
+      topic->config["weir.ordered"] == "true" &&
       parse_key_hash(topic->config[kKeyHashSetting]).has_value()) {
     WEIR_WARN(
         "dead-letter topic {0} has grown in order and refuses records that are placed by session; "
-        "run `weir topic alter {0} --delete-config weir.key.hash`",
+        "run `weir topic alter {0} --delete-config weir.ordered`",
         dead_letters);
   }
 }

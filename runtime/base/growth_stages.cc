@@ -1,5 +1,7 @@
 #include "runtime/base/growth_stages.h"
 
+#include <weir/runtime/internal/key_sample.h>
+
 #include <algorithm>
 
 namespace weir::internal {
@@ -27,6 +29,7 @@ std::vector<GrowthStage> growth_stages(const GrownTopic& topic, std::set<std::in
 }
 
 Result<std::int32_t> family_count(Backend& log, const std::string& topic) {
+  constexpr std::int64_t kOffsetsAfterCut = 10'000;  // a stale producer writes soon after the cut
   WEIR_TRY_ASSIGN(const GrownTopic grown, describe_growth(log, topic));
   std::vector<GrowthStage> stages = growth_stages(grown, {});
   // Families do not survive a growth by another number.
@@ -51,6 +54,13 @@ Result<std::int32_t> family_count(Backend& log, const std::string& topic) {
       const Offset end = offsets[i].log_end;
       if (offsets[i].log_start <
           (stage.step != nullptr ? std::min(stage.step->cuts[i], end) : end)) {
+        return stage.from;
+      }
+    }
+    if (stage.step != nullptr && grown.hash) {
+      WEIR_TRY_ASSIGN(const MisplacedCount misplaced,
+                      count_misplaced(log, topic, *grown.hash, *stage.step, kOffsetsAfterCut));
+      if (misplaced.records > 0) {
         return stage.from;
       }
     }

@@ -199,7 +199,7 @@ class Sink final : public RecordSink, public weir::internal::KeyedSink {
     for (std::size_t i = 0; i < records.size(); ++i) {
       const std::size_t size = encoded_size(records[i]);
       Status legal = check_record(place, records[i], size, message_bytes_max);
-      if (legal.ok() && stored.place(records[i].key, partition) != partition) {
+      if (legal.ok() && stored.ordered && stored.place(records[i].key, partition) != partition) {
         legal = Error(Errc::kInvalidRecord,
                       fmt::format("a key does not belong in partition {} of topic {}, which has "
                                   "grown to {} partitions; open the topic again",

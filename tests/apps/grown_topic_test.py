@@ -27,6 +27,10 @@ class GrownCase(Directories):
     def grow(self, log: tuple[str, str], partitions: int) -> None:
         self.weir(*log, "topic", "grow", self.topic, "--partitions", str(partitions), "--key-hash", "murmur2")
 
+    def grow_without_cuts(self, partitions: int) -> None:
+        self.weir(*self.source, "topic", "alter", self.topic, "--partitions", str(partitions),
+                  "--config", "weir.key.hash=none")
+
     def rows(self, *arguments: str) -> list[Record]:
         return [json.loads(line) for line in self.weir(*arguments, "-o", "json").splitlines()]
 
@@ -88,7 +92,7 @@ class Mirrors(GrownCase):
         self.weir(*self.target, "produce", "orders.mirrored", "--parse-key",
                   stdin=f"orders/default\t{json.dumps(old)}\n".encode())
         self.send(100)
-        self.weir(*self.source, "topic", "alter", "orders", "--partitions", "4")
+        self.grow_without_cuts(4)
         self.send(100)
         self.mirror()
         self.check_copy(self.expected, 2)
@@ -108,7 +112,7 @@ class OtherTools(GrownCase):
     def test_new_readers_warn_once_of_keys_that_have_moved(self) -> None:
         self.create(self.source, 2)
         self.send(82)
-        self.weir(*self.source, "topic", "alter", "orders", "--partitions", "4")
+        self.grow_without_cuts(4)
         self.send(82)
         for arguments in [(*self.source, "consume", "orders"), self.arguments(),
                           ("replay", "--from-dir", os.path.join(self.data, "log"), "--topic", "orders"),

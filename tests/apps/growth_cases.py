@@ -1,7 +1,9 @@
 """What pipelines and sessions must do while their topics grow, on any log. No instance may exit."""
 import concurrent.futures
+import contextlib
 import itertools
 import signal
+import struct
 import time
 import unittest
 from collections.abc import Callable
@@ -10,6 +12,7 @@ from pathlib import Path
 from growth_fleet import KEYS, GrowthFleet
 from mirror_cases import java_partition
 from nodes import Nodes
+from raw_client import RawClient, string
 from session_fleet import AT_LEAST_ONCE, EXACTLY_ONCE
 
 Mode = tuple[str, str]
@@ -81,7 +84,12 @@ def growth_by_another_tool_is_exact(fleet: GrowthFleet) -> None:
     start_and_catch_up(fleet)
     fleet.stop("p")
     fleet.send_rounds(7)
-    fleet.weir("topic", "alter", fleet.input, "--partitions", "8")
+    fleet.run("topic", "alter", fleet.input, "--config", "weir.key.hash=none")  # Kafka has no such setting
+    with contextlib.closing(RawClient(fleet.bootstrap.split(",")[0])) as client:  # CreatePartitions
+        body = struct.pack(">i", 1) + string(fleet.input) + struct.pack(">iii?", 8, -1, 30_000, False)
+        reply = client.call(37, 0, body)
+    assert struct.unpack_from(">h", reply.data, 8 + len(string(fleet.input))) == (0,)
+    fleet.wait_until(lambda: len(fleet.rows("topic", "describe", fleet.input)[0]["partitions"]) == 8, "it has grown")
     fleet.restart_producers()
     fleet.send_rounds(12)
     fleet.start_pipeline("p")

@@ -12,6 +12,9 @@ KEYS = [f"k{n}" for n in range(40)]
 class Grow(Case):
     def fill(self, place: Callable[[str], int], partitions: int = 2) -> None:
         self.weir("topic", "create", "t", "--partitions", str(partitions))
+        self.send(place, partitions)
+
+    def send(self, place: Callable[[str], int], partitions: int) -> None:
         for partition in range(partitions):
             lines = "".join(f"{key}=v\n" for key in KEYS if place(key) == partition)
             self.weir("produce", "t", "--key-separator", "=", "--partition", str(partition), stdin=lines.encode())
@@ -31,16 +34,39 @@ class Grow(Case):
         cuts = [sum(java_partition(key, 2) == parent for key in KEYS) for parent in range(2)]
         growth = {"from": 2, "to": 6, "phase": "open", "cuts": cuts}
         self.assertEqual(self.grow(6), {"topic": "t", "partitions": 6, "growth": growth, "keyHash": "murmur2",
-                                        "sealed": True, "groupsBehind": [{"group": "slow", "lag": 34}]})
+                                        "sealed": True, "groupsBehind": [{"group": "slow", "lag": 34}],
+                                        "misplacedRecords": 0})
         self.assertIn("group slow is 34 records behind the cuts", self.stderr)
         self.assertEqual(json.loads(self.weir("topic", "describe", "t", "-o", "json"))["growths"], [growth])
         self.assertIn(f"  Growth: 2 to 6\tPhase: open\tCuts: {cuts[0]},{cuts[1]}\n",
                       self.weir("topic", "describe", "t").decode())
-        self.assertEqual(self.weir("topic", "grow", "t", "--partitions", "6"), b"Topic t already has 6 partitions.\n")
+        self.assertIn(b"Topic t already has 6 partitions.\n", self.weir("topic", "grow", "t", "--partitions", "6"))
 
         self.weir("topic", "alter", "t", "--partitions", "12")
         self.assertEqual(self.stderr, "")
         self.assertIn(b"Growth: 6 to 12\tPhase: open", self.weir("topic", "describe", "t"))
+
+    def test_counts_the_records_of_a_stale_producer_and_grows_again(self) -> None:
+        self.fill(lambda key: java_partition(key, 2))
+        self.grow(4)
+        self.send(lambda key: java_partition(key, 2), 2)
+        moved = sum(java_partition(key, 4) >= 2 for key in KEYS)
+        self.assertEqual(self.grow(4)["misplacedRecords"], moved)
+        self.assertIn(f"{moved} records of topic t by the old count", self.stderr)
+        self.assertEqual(self.grow(8)["misplacedRecords"], 0)
+        self.assertEqual(len(self.weir("consume", "t").splitlines()), 2 * len(KEYS))
+
+    def test_alter_grows_in_order_if_the_keys_reveal_the_hash(self) -> None:
+        for place, partitions, expected in [(lambda key: java_partition(key, 2), 4, "murmur2"),
+                                            (lambda key: zlib.crc32(key.encode()) % 2, 4, "crc32"),
+                                            (lambda key: java_partition(key, 2), 5, None),
+                                            (lambda key: len(key) % 2, 4, None)]:
+            self.fill(place)
+            altered = json.loads(self.weir("topic", "alter", "t", "--partitions", str(partitions), "-o", "json"))
+            self.assertEqual(altered["config"].get("weir.key.hash"), expected)
+            self.assertEqual("weir.growth" in altered["config"], expected is not None)
+            self.assertEqual("now belong to other partitions" in self.stderr, expected is None)
+            self.weir("topic", "delete", "t", "--yes")
 
     def test_finds_the_hash_of_librdkafka(self) -> None:
         self.fill(lambda key: zlib.crc32(key.encode()) % 2)

@@ -22,6 +22,12 @@ class GrowingWriters : public BackendFixture {
   std::string create_keyed(const std::string& suffix, const char* hash = "murmur2") {
     return create(suffix, 2, {{internal::kKeyHashSetting, hash}}).topic;
   }
+  // It refuses misplaced keys, which a remote writer then places again.
+  std::string create_ordered(const std::string& suffix, int partitions = 2) {
+    return create(suffix, partitions,
+                  {{internal::kKeyHashSetting, "murmur2"}, {"weir.ordered", "true"}})
+        .topic;
+  }
   bool is_growing(const std::string& topic) {
     return must(internal::describe_growth(*backend_, topic)).growth.is_in_progress();
   }
@@ -110,8 +116,7 @@ TEST_P(GrowingWriters, BusyProducersKeepEachKeyInOrder) {
 TEST_P(GrowingWriters, PausedWritersLoseAndRepeatNothing) {
   // With several parents, a stalled server could close the connection before it has answered all.
   const int parents = backend_->is_shared() && !testing::is_full_run() ? 1 : 2;
-  const Strings topics = {create("plain", parents, {{internal::kKeyHashSetting, "murmur2"}}).topic,
-                          create_keyed("transactional")};
+  const Strings topics = {create_ordered("plain", parents), create_ordered("transactional")};
   std::vector<KeyHistory> histories(topics.size());
   const auto plain = must(backend_->make_sink({.batch_bytes = 200}));
   const auto atomic =
@@ -152,7 +157,7 @@ TEST_P(GrowingWriters, PausedWritersLoseAndRepeatNothing) {
 }
 
 TEST_P(GrowingWriters, OnlyARecordWithAMisplacedKeyFails) {
-  const std::string topic = create_keyed("t");
+  const std::string topic = create_ordered("t");
   KeyHistory history;
   log::ProducerOptions options;
   options.linger_ms = 600'000;
@@ -184,6 +189,16 @@ TEST_P(GrowingWriters, OnlyARecordWithAMisplacedKeyFails) {
   KeyHistory::read(*backend_, topic, [&](PartitionId partition, const RecordView& record) {
     EXPECT_EQ(reported[std::string(record.value.view())], std::pair(partition, record.offset));
   });
+}
+
+TEST_P(GrowingWriters, ARecordWithItsOwnPartitionIsStoredThere) {
+  const std::string topic = create_keyed("t");
+  grow_and_wait({topic});
+  const auto producer = must(log::Producer::open(*backend_));
+  const PartitionId wrong(partition_for_key("k0", 2) == PartitionId(0) ? 1 : 0);
+  must(producer->send({.topic = topic, .partition = wrong, .key = ByteView("k0"), .value = {}}));
+  must(producer->flush());
+  EXPECT_EQ(must(admin().offsets({topic, wrong})).high_watermark, Offset(1));
 }
 
 TEST_P(GrowingWriters, ASinkFollowsGrowthByOtherMeans) {

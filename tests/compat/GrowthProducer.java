@@ -1,7 +1,8 @@
-// The Java producer of growth_test.py, with default settings and the protocol of tests/apps/growth_program.
+// The Java producer of growth_test.py, with the protocol of tests/apps/growth_program: SERVERS [NAME=VALUE]...
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -10,7 +11,10 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 public class GrowthProducer {
   public static void main(String[] arguments) throws Exception {
-    Map<String, Object> settings = Map.of("bootstrap.servers", arguments[0]);
+    Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", arguments[0]));
+    for (int i = 1; i < arguments.length; i++) {
+      settings.put(arguments[i].split("=")[0], arguments[i].split("=")[1]);
+    }
     var input = new BufferedReader(new InputStreamReader(System.in));
     var sent = new ArrayList<Future<?>>();
     try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {

@@ -1,10 +1,13 @@
 """Growth of topics with the Java producer on Weir's log, and on Apache Kafka."""
+import functools
 import importlib
 import os
 import pathlib
 import signal
+import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 import kafka
@@ -22,6 +25,26 @@ def setUpModule() -> None:
     kafka.require()
 
 
+def stale_producer_loses_nothing(fleet: cases.GrowthFleet, setting: str, idle_seconds: int) -> None:
+    """The second round is sent before the growth, but is awaited only after it."""
+    fleet.start_pipeline("p")
+    topic = fleet.id + ".stale"
+    fleet.weir("topic", "create", topic, "--partitions", "4")
+    producer = fleet.spawn("java", *fleet.java, fleet.bootstrap, setting, stdout=subprocess.PIPE)
+    assert producer.stdin and producer.stdout
+    for n in range(4):
+        producer.stdin.write("".join(f"{topic} {key} {n} {int(time.time() * 1000)}\n" for key in cases.KEYS))
+        producer.stdin.flush()
+        if n == 1:
+            fleet.grow(topic, 8, "--key-hash", "murmur2")
+            time.sleep(idle_seconds)
+        print(file=producer.stdin, flush=True)
+        assert producer.stdout.readline() == "ok\n", f"the producer has failed in round {n}"
+    expected = sorted((key, str(n)) for key in cases.KEYS for n in range(4))
+    fleet.wait_until(lambda: sorted((row["key"], row["value"]) for row in fleet.rows("consume", topic)) == expected,
+                     "every record is stored once")
+
+
 class JavaProducer(cases.GrowthCase):
     def setUp(self) -> None:
         served.program("javac")
@@ -33,6 +56,13 @@ class JavaProducer(cases.GrowthCase):
 
     def test_on_a_directory(self) -> None:
         self.run_case(self.folder / "data", cases.inputs_and_outputs_grow_under_traffic, cases.EXACT_PROCESSOR)
+
+    def test_a_stale_producer_loses_nothing(self) -> None:
+        rows = [("acks=0", 0), *[("linger.ms=5000", 0), ("acks=all", 60)] * support.FULL]
+        for setting, idle in rows:
+            with self.subTest(setting):
+                scenario = functools.partial(stale_producer_loses_nothing, setting=setting, idle_seconds=idle)
+                self.run_case(self.folder / setting, scenario, cases.PROCESSOR)
 
     @unittest.skipUnless(support.FULL, "needs WEIR_TEST_FULL=1")
     def test_on_three_nodes(self) -> None:
@@ -54,7 +84,7 @@ def producers_switch_during_an_interrupted_growth(fleet: cases.GrowthFleet) -> N
     assert growths(fleet) == [(8, "announced")]
     fleet.restart_producers()
     fleet.send_rounds(12)
-    assert "cannot refuse a producer" in fleet.weir("topic", "grow", fleet.input, "--partitions", "8", "--wait", "0")
+    assert "permission to read topic" in fleet.weir("topic", "grow", fleet.input, "--partitions", "8", "--wait", "0")
     assert growths(fleet) == [(8, "open")]
     fleet.send_rounds(3)
     fleet.grow(fleet.right, 8, "--wait", "0")

@@ -40,18 +40,10 @@ def silent_wait_for_dead_member(failure: Failure, plan: Plan, report: Report) ->
     return failure.kind == "silent" and failure.subject == "sessions" and plan.has_faults()
 
 
-def stale_producer_refused(failure: Failure, plan: Plan, report: Report) -> bool:
-    """A producer that is away, slow or idle during a growth loses a record that it has placed by the old count."""
-    is_slow = int(plan.setting("librdkafka", "retry.backoff.ms") or 0) > 750
-    is_idle = plan.log == "server" and "Disconnected" in failure.text  # and one broker cannot make it refresh
-    return failure.kind == "refused" and "INVALID_RECORD" in failure.text and (plan.has_faults() or is_slow or is_idle)
-
-
 KNOWN: list[Callable[[Failure, Plan, Report], bool]] = [
     fenced_after_growth,
     static_member_after_growth,
     silent_wait_for_dead_member,
-    stale_producer_refused,
 ]
 
 

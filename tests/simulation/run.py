@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 import control
+import misplaced
 from deployment import Deployment
 from events import Events
 from plan import Plan
@@ -49,6 +50,10 @@ def await_clean_status(deployment: Deployment) -> None:
 def check_calm(deployment: Deployment) -> None:
     """What holds only for a run without faults."""
     allowed = [text for workload in deployment.workloads.values() for text in workload.may_warn]
+    if deployment.plan.producer == "librdkafka":  # it can miss a growth
+        allowed.append(misplaced.WARNING)
+    if deployment.plan.setting("librdkafka", "acks") == 0:  # and then cannot be told
+        allowed.append("still receives misplaced keys")
     for name in deployment.services:
         path = Path(f"{name}.log")
         lines = path.read_text(encoding="utf-8", errors="replace").splitlines() if path.exists() else []

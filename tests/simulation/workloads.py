@@ -12,6 +12,7 @@ from typing import Any
 
 from feeder import PROGRAM, Feeder
 from histories import differences, histories
+from misplaced import is_reported, misplaced_keys
 from plan import INSTANCES, Plan, Settings
 from report import Failure, Fatal
 from servers import BIN, Servers
@@ -33,6 +34,7 @@ class Workload:
         self.settings = plan.settings.get(self.name, {})
         self.inputs = {f"{self.name}.in": 4}  # with their partition counts
         self.outputs: dict[str, int] = {}
+        self.misplaced: dict[str, set[str]] = {}  # the keys of each topic that may be out of order
         self.instances = [self.instance(f"{self.name}-{number + 1}") for number in range(INSTANCES[self.name])]
 
     def instance(self, name: str) -> Service:
@@ -78,9 +80,12 @@ class Workload:
 
     def check_input(self) -> None:
         """Every record is stored once, in the order of its key."""
+        self.misplaced = {topic: misplaced_keys(self.servers, topic) for topic in self.inputs}
         for topic in self.inputs:
             stored = self.servers.read(topic, self.input_form)
-            for failure in differences(self.feeder.name, self.feeder.sent[topic], histories(stored)):
+            for failure in differences(
+                self.feeder.name, self.feeder.sent[topic], histories(stored), self.misplaced[topic]
+            ):
                 raise Fatal("stored", failure.subject, failure.text)
 
     def status_options(self) -> list[str]:
@@ -161,7 +166,12 @@ class Pipeline(Workload):
         rows = self.servers.read(self.model["results"], "long")
         if verdict := self.ask("judge", "".join(f"{row['timestamp']} {row['key']} {row['value']}\n" for row in rows)):
             kind, text = verdict.split(": ", 1)
-            yield Failure(kind, self.name, f"{text}{self.model['text']}")
+            # The oracle knows the results of only one order.
+            is_reordered = (any(self.misplaced.values()) and is_reported(self.name)) or misplaced_keys(
+                self.servers, self.model["results"]
+            )
+            if kind == "repeat" or not is_reordered:
+                yield Failure(kind, self.name, f"{text}{self.model['text']}")
 
 
 class Sessions(Workload):
@@ -195,14 +205,20 @@ class Sessions(Workload):
             journal.write(f"crash {instance.incarnation} - 0 0\n")
 
     def judge(self) -> Iterator[Failure]:
+        unordered = self.misplaced["sessions.in"] if is_reported(self.name) else set()
         lines = map(str.split, self.journal.read_text(encoding="utf-8").splitlines())
-        if found := violations([Event(*line[:3], int(line[3]), int(line[4])) for line in lines]):
+        events = [Event(*line[:3], int(line[3]), int(line[4])) for line in lines]
+        if found := violations([event for event in events if event.session not in unordered]):
             yield Failure("order", self.name, found[0])
         expected = {
             key: [f"{sequence} {state}" for sequence, state in expected_replies(len(values))]
             for key, values in self.feeder.sent["sessions.in"].items()
         }
-        yield from differences(self.name, expected, histories(self.servers.read("sessions.out")))
+        replies = histories(self.servers.read("sessions.out"))
+        for key in unordered:  # their states depend on the order
+            for values in (expected, replies):
+                values[key] = [reply.split()[0] for reply in values[key]]
+        yield from differences(self.name, expected, replies, unordered | misplaced_keys(self.servers, "sessions.out"))
 
 
 class Copy(Workload):
@@ -219,7 +235,8 @@ class Copy(Workload):
         return all(len(copied[key]) >= len(values) for key, values in self.feeder.sent[f"{self.name}.in"].items())
 
     def judge(self) -> Iterator[Failure]:
-        return differences(self.name, self.feeder.sent[f"{self.name}.in"], histories(self.copied()))
+        (topic,) = self.inputs
+        return differences(self.name, self.feeder.sent[topic], histories(self.copied()), self.misplaced[topic])
 
 
 class Export(Copy):

@@ -192,6 +192,7 @@ void EmbeddedProducer::seal(Open& open) {
   SharedBytes refused;
   AppendOptions how(AppendOrigin::kBuilder);
   how.refused = &refused;
+  how.after_refusal = open.pinned.empty() ? AfterRefusal::kPlaceAgain : AfterRefusal::kRetry;
   const Result<Partition::Appended> appended =
       from.ok() ? open.batch.write(*from, how) : Result<Partition::Appended>(from.error());
   if (refused && appended.error().code() == Errc::kInvalidRecord) {

@@ -259,6 +259,8 @@ Status EmbeddedSink::append(Target& target, Batch batch) {
                     deferral_.defers(bytes, directory_.clock().monotonic());
   SharedBytes refused;
   how.refused = &refused;
+  how.after_refusal =
+      topics_[target.topic].is_keyed ? AfterRefusal::kPlaceAgain : AfterRefusal::kRetry;
   Result<Partition::Appended> appended = write(target, producer, how);
   if (!appended.ok()) {
     const Errc code = appended.error().code();

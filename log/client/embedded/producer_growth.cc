@@ -46,11 +46,11 @@ void EmbeddedProducer::Topic::follow(const TopicDescription& description) {
 
 bool EmbeddedProducer::hold_refused(Open& open, SharedBytes refused) {
   const KeyPlacement placement = open.batch.log()->settings().placement;
-  const weir::internal::KeyLayout enforced{placement.enforced, placement.hash};
+  const weir::internal::KeyLayout sealed{placement.sealed, placement.hash};
   const PartitionId here = open.name.partition;
   const auto is_misplaced = [&](const RecordView& record) {
-    return enforced.partitions > 0 && weir::internal::is_hashed(enforced.hash, record.key) &&
-           enforced.place(record.key.view()) != here;
+    return sealed.partitions > 0 && weir::internal::is_hashed(sealed.hash, record.key) &&
+           sealed.place(record.key.view()) != here;
   };
   const Result<UnwrittenBatch> batch = UnwrittenBatch::decode(std::move(refused));
   if (!batch.ok() || std::ranges::none_of(batch->records, is_misplaced)) {
@@ -68,7 +68,7 @@ bool EmbeddedProducer::hold_refused(Open& open, SharedBytes refused) {
     buffered_ += held.bytes();
     if (is_pinned && is_misplaced(record)) {
       fail_held(std::move(held), open.name.topic,
-                weir::internal::misplaced_key_error(open.name, enforced, record.key.view()));
+                weir::internal::misplaced_key_error(open.name, sealed, record.key.view()));
     } else {
       records.push_back(std::move(held));
     }

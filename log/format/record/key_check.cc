@@ -17,22 +17,23 @@ void KeyCheck::add(const NullableBytes& key) {
     return;
   }
   has_misplaced_key_ = true;
-  if (placement_.enforced > 0 && home.value() % placement_.enforced != name_.partition.value()) {
-    refused_key_home_ = home.value();
+  if (placement_.sealed > 0 && home.value() % placement_.sealed != name_.partition.value()) {
+    ++keys_past_cut_;
+    missed_home_ = home;
   }
 }
 
 Status KeyCheck::verdict() const {
-  if (refused_key_home_ < 0) {
+  if (keys_past_cut_ == 0) {
     return {};
   }
   return Error(Errc::kInvalidRecord,
                fmt::format("{} refused a batch with a key that belongs in partition {}: topic {} "
                            "has grown to {} partitions with weir.key.hash={}; refresh the metadata "
-                           "and send the records again, or remove that setting if producers use "
-                           "another partitioner",
-                           name_.to_string(), refused_key_home_, name_.topic, placement_.partitions,
-                           weir::internal::name_of(placement_.hash)));
+                           "and send the records again, or remove weir.ordered to accept them "
+                           "out of order",
+                           name_.to_string(), missed_home_.value(), name_.topic,
+                           placement_.partitions, weir::internal::name_of(placement_.hash)));
 }
 
 Error not_open_yet(const TopicPartition& name) {

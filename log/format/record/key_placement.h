@@ -16,11 +16,13 @@ struct KeyPlacement {
   weir::internal::KeyHash hash = {};
   // The partition count by which keys should be placed. 0: keys are not examined.
   std::int32_t partitions = 0;
-  // A key is refused unless it is placed correctly for this count, which divides `partitions`.
-  // 0: no key is refused.
-  std::int32_t enforced = 0;
-  // This partition and the later ones accept only transaction markers.
+  // The count of the last seal, which divides `partitions`; 0 before the first. A key that it
+  // places in another partition has missed its cut.
+  std::int32_t sealed = 0;
+  // This partition and the later ones make their writers wait.
   std::int32_t first_closed = INT32_MAX;
+  // weir.ordered: a key that has missed its cut is refused.
+  bool is_strict = false;
 
   bool is_open(PartitionId partition) const { return partition.value() < first_closed; }
   bool is_growing() const { return first_closed != INT32_MAX; }

@@ -40,6 +40,9 @@ void add_replica_samples(const TopicPartition& name, const std::shared_ptr<Parti
            "Records appended on this node as the leader (MessagesInPerSec).");
   list.add("weir_partition_bytes_in_total", in.bytes,
            "Bytes appended on this node as the leader (BytesInPerSec).");
+  list.add(
+      "weir_partition_misplaced_records_total", is_open ? log->traffic().misplaced_records() : 0,
+      "Records appended on this node after a growth had moved their key to another partition.");
   list.add("weir_partition_records_out_total", out.records,
            "Records in the batches that consumers have fetched from this node.");
   list.add("weir_partition_bytes_out_total", out.bytes,

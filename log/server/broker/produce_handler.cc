@@ -144,6 +144,10 @@ Outcome check_topic(const ProduceRequest& request, const std::string& topic,
   return {};
 }
 
+AfterRefusal after_refusal(std::int16_t acks) {
+  return acks == 0 ? AfterRefusal::kNothing : AfterRefusal::kRetry;
+}
+
 struct IncomingBatch {
   std::shared_ptr<PartitionView> partition = {};
   SharedSlice bytes = {};
@@ -185,8 +189,8 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
   if (header->codec_bits() == static_cast<std::uint8_t>(Codec::kZstd) && call.version < 7) {
     return {error::kUnsupportedCompressionType};
   }
-  if (Outcome nudge =
-          admission.nudges.admit(call.session, *batch.partition, *header, batch.bytes.bytes);
+  if (Outcome nudge = admission.nudges.admit(call.session, *batch.partition, *header,
+                                             batch.bytes.bytes, after_refusal(request.acks));
       !nudge.ok()) {
     return nudge;
   }
@@ -207,8 +211,9 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
 // Appends the batches of one request.
 class BatchAppender {
  public:
-  BatchAppender(const ProduceRequest& request, Call& call)
+  BatchAppender(const ProduceRequest& request, Call& call, const ProducerNudges& nudges)
       : session_(call.session),
+        nudges_(nudges),
         acks_(request.acks),
         transaction_version_(call.version >= kTransactionVersion2Since ? 2 : 0),
         timeout_ms_(request.timeout_ms),
@@ -219,6 +224,7 @@ class BatchAppender {
 
   Outcome append(const IncomingBatch& batch) {
     AppendOptions options;
+    options.after_refusal = after_refusal(acks_);
     options.verification = batch.verification;
     options.transaction_version = transaction_version_;
     options.requires_min_isr = acks_ == -1;
@@ -243,6 +249,9 @@ class BatchAppender {
     }
     if (appended->has_misplaced_key) {
       ProducerNudges::on_misplaced_key(session_, *batch.partition);
+    }
+    if (appended->keys_past_cut > 0) {
+      nudges_.warn_of_missed_cut(session_, *batch.partition, appended->base_offset);
     }
     batch.result->base_offset = appended->base_offset.value();
     batch.result->log_append_time_ms = appended->log_append_time;
@@ -295,7 +304,7 @@ class BatchAppender {
     const PartitionSettings settings = batch.partition->settings();
     Outcome outcome = outcome_of(failure);
     // Clients do not refresh their metadata after this error.
-    if (failure.code() == Errc::kInvalidRecord && settings.placement.enforced > 0) {
+    if (failure.code() == Errc::kInvalidRecord && settings.placement.is_strict) {
       ProducerNudges::on_misplaced_key(session_, *batch.partition);
     }
     const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
@@ -311,6 +320,7 @@ class BatchAppender {
   }
 
   Session& session_;
+  const ProducerNudges& nudges_;
   std::int16_t acks_;
   std::int16_t transaction_version_;
   std::int32_t timeout_ms_;
@@ -430,7 +440,7 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   if (request.acks >= -1 && request.acks <= 1) {
     audit_.count_request(request.acks);
   }
-  BatchAppender appender(request, call);
+  BatchAppender appender(request, call, nudges_);
   appender.response().throttle_time_ms = call.frame.throttle_time_ms;
   std::vector<IncomingBatch> unverified;
   Admission admission{nudges_};

@@ -5,9 +5,11 @@
 #include "log/format/record/record_reader.h"
 
 #include <weir/runtime/crc32c.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <map>
@@ -21,6 +23,9 @@ namespace {
 // Leaves the Java producer enough of kGrowthQuietTime to reconnect.
 constexpr Duration kIdleProducerWait = std::chrono::milliseconds(500);
 constexpr Duration kNudgeIntervalMin = std::chrono::milliseconds(500);
+// A producer that chooses partitions itself never stops misplacing keys.
+constexpr Duration kNudgeIntervalMax = std::chrono::minutes(5);
+constexpr Duration kMissedCutWarningInterval = std::chrono::minutes(1);
 // After this time, a batch no longer counts as sent behind a refused one, which may never return.
 constexpr Duration kInFlightTimeMax = std::chrono::seconds(1);
 // An idempotent producer retries the batch or raises its epoch. librdkafka would take the success
@@ -69,7 +74,7 @@ struct BatchIdentity {
 
 }  // namespace
 
-// One connection's writes to one topic. Other threads use only the first three members.
+// One connection's writes to one topic. Other threads use only the first four members.
 struct TopicWriter {
   struct Refusal {
     BatchIdentity batch;
@@ -77,13 +82,19 @@ struct TopicWriter {
     Outcome outcome;
   };
 
-  explicit TopicWriter(ClientInfo::Disconnect disconnect) : disconnect_if(std::move(disconnect)) {}
+  explicit TopicWriter(const Session& session)
+      : disconnect_if(session.client.disconnect_if),
+        must_stay_connected(session.written_topics.empty()
+                                ? std::make_shared<std::atomic<bool>>(false)
+                                : session.written_topics.begin()->second->must_stay_connected) {}
 
   const ClientInfo::Disconnect disconnect_if;
+  const std::shared_ptr<std::atomic<bool>> must_stay_connected;  // one for all of its topics
   std::atomic<bool> is_stale = false;
   std::atomic<bool> is_idle = false;  // since an announcement
   std::optional<MonotonicTime> nudged_at;
-  std::map<PartitionId, Refusal> refusals;  // the earliest batch that has yet to return
+  Duration nudge_interval = kNudgeIntervalMin;  // doubles while no growth is in progress
+  std::map<PartitionId, Refusal> refusals;      // the earliest batch that has yet to return
 };
 
 // Locks: mutex_, then the MetadataCache's. The callbacks of the connections only post a task.
@@ -106,6 +117,16 @@ class ProducerNudges::Topics {
     topics_.clear();
   }
 
+  bool is_warning_due(const Uuid& topic_id, MonotonicTime now) {
+    const MutexLock lock(mutex_);
+    const auto topic = topics_.find(topic_id);
+    if (topic == topics_.end() || now < topic->second.next_warning) {
+      return false;
+    }
+    topic->second.next_warning = now + kMissedCutWarningInterval;
+    return true;
+  }
+
   void on_topics_changed() {
     const MutexLock lock(mutex_);
     for (auto topic = topics_.begin(); topic != topics_.end();) {
@@ -117,6 +138,7 @@ class ProducerNudges::Topics {
   struct Topic {
     std::int32_t partitions = 0;
     std::vector<std::weak_ptr<TopicWriter>> writers;
+    MonotonicTime next_warning = MonotonicTime::min();
   };
 
   static void announce_to(const std::shared_ptr<TopicWriter>& writer) {
@@ -126,7 +148,8 @@ class ProducerNudges::Topics {
     writer->is_idle = true;
     writer->is_stale = true;
     if (writer->disconnect_if) {
-      writer->disconnect_if(kIdleProducerWait, [writer] { return writer->is_idle.load(); });
+      writer->disconnect_if(kIdleProducerWait,
+                            [writer] { return writer->is_idle && !*writer->must_stay_connected; });
     }
   }
 
@@ -166,16 +189,23 @@ ProducerNudges::~ProducerNudges() {
 }
 
 Outcome ProducerNudges::admit(Session& session, const PartitionView& partition,
-                              const BatchHeader& header, ByteView batch) const {
+                              const BatchHeader& header, ByteView batch,
+                              AfterRefusal after_refusal) const {
   constexpr std::size_t kTopicsMax = 100'000;  // beyond it, most of them have been deleted
   const PartitionView::OpenOptions& log = partition.options();
   if (session.written_topics.size() > kTopicsMax) {
     session.written_topics.clear();
   }
-  std::shared_ptr<TopicWriter>& writer = session.written_topics[log.topic_id];
-  if (writer == nullptr) {
-    writer = std::make_shared<TopicWriter>(session.client.disconnect_if);
-    topics_->add(log.topic_id, writer);
+  auto known = session.written_topics.find(log.topic_id);
+  if (known == session.written_topics.end()) {
+    known =
+        session.written_topics.emplace(log.topic_id, std::make_shared<TopicWriter>(session)).first;
+    topics_->add(log.topic_id, known->second);
+  }
+  const std::shared_ptr<TopicWriter>& writer = known->second;
+  if (after_refusal == AfterRefusal::kNothing) {
+    *writer->must_stay_connected = true;
+    return {};
   }
   const bool is_open = partition.settings().placement.is_open(log.name.partition);
   const auto earlier = writer->refusals.find(log.name.partition);
@@ -214,9 +244,25 @@ void ProducerNudges::on_misplaced_key(Session& session, const PartitionView& par
     return;
   }
   TopicWriter& writer = *found->second;
-  if (!writer.nudged_at ||
-      session.waits.clock().monotonic() - *writer.nudged_at >= kNudgeIntervalMin) {
-    writer.is_stale = true;
+  const bool is_growing = partition.settings().placement.is_growing();
+  const Duration interval = is_growing ? kNudgeIntervalMin : writer.nudge_interval;
+  const bool is_due =
+      !writer.nudged_at || session.waits.clock().monotonic() - *writer.nudged_at >= interval;
+  if (is_due && !writer.is_stale.exchange(true)) {
+    writer.nudge_interval = is_growing ? interval : std::min(2 * interval, kNudgeIntervalMax);
+  }
+}
+
+void ProducerNudges::warn_of_missed_cut(const Session& session, const PartitionView& partition,
+                                        Offset offset) const {
+  const PartitionView::OpenOptions& log = partition.options();
+  if (topics_->is_warning_due(log.topic_id, session.waits.clock().monotonic())) {
+    WEIR_WARN(
+        "a producer uses an earlier partition count or another partitioner; its records are "
+        "stored, but may be read out of order. Restart it if this continues partition={} "
+        "offset={} host={} records={}",
+        log.name.to_string(), offset.value(), session.client.host,
+        partition.traffic().misplaced_records());
   }
 }
 

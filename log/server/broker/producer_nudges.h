@@ -20,11 +20,15 @@ class ProducerNudges {
   ProducerNudges(const ProducerNudges&) = delete;
   ProducerNudges& operator=(const ProducerNudges&) = delete;
 
-  // Call it before each append. Clients retry every error that it returns.
+  // Call it before each append. Clients retry every error that it returns. A connection that has
+  // sent a batch which would not be retried is never closed.
   Outcome admit(Session& session, const PartitionView& partition, const BatchHeader& header,
-                ByteView batch) const;
+                ByteView batch, AfterRefusal after_refusal) const;
   // The client may not know the new partition count yet.
   static void on_misplaced_key(Session& session, const PartitionView& partition);
+  // At most once a minute for each topic.
+  void warn_of_missed_cut(const Session& session, const PartitionView& partition,
+                          Offset offset) const;
 
  private:
   class Topics;

@@ -1,9 +1,12 @@
 #include "log/server/broker/topic_handler.h"
 
 #include "log/directory/growth_rules.h"
+#include "log/format/record/batch_decoder.h"
 #include "log/server/broker/config_handler.h"
 #include "log/server/broker/request_limits.h"
 #include "log/storage/partition/topic_settings.h"
+
+#include <weir/runtime/internal/key_sample.h>
 
 #include <fmt/format.h>
 
@@ -18,6 +21,57 @@ using protocol::CreateTopicsRequest;
 using protocol::CreateTopicsResponse;
 
 constexpr std::int32_t kTopicPartitionsMax = 100'000;
+
+using weir::internal::KeySample;
+
+// Adds the latest records, as far as they can be read at once. Returns whether there are any.
+bool sample_replica(PartitionView& log, KeySample& sample) {
+  constexpr std::size_t kBytesMax = 256U << 10U;
+  constexpr std::size_t kDecompressedBytesMax = 4U << 20U;
+  const Offset end = log.offsets().high_watermark;
+  const Result<FetchResult> read = log.read(
+      std::max(log.tier_offsets().local_start, end.plus(-KeySample::kRecordsMax)), kBytesMax);
+  if (!read.ok()) {
+    return false;
+  }
+  for (const FetchedBatch& batch : read->batches) {
+    RecordViews records;
+    SharedBytes decompressed;
+    if (batch.header.is_control()) {
+      continue;
+    }
+    if (!verify_batch(batch.bytes.bytes).ok() ||
+        !decode_records(batch.header, batch.bytes.bytes, {kDecompressedBytesMax}, records,
+                        decompressed)
+             .ok()) {
+      break;
+    }
+    for (const RecordView& record : records) {
+      sample.add(log.options().name, record);
+    }
+  }
+  return !read->batches.empty();
+}
+
+// The hash that the keys in this node's replicas reveal, if the topic may grow by it.
+std::optional<weir::internal::KeyHash> infer_key_hash(Mode& mode, const std::string& name,
+                                                      std::int32_t partitions) {
+  const std::optional<TopicDescription> topic = mode.topic(name);
+  if (!topic || !weir::internal::may_infer_key_hash(*topic, partitions)) {
+    return std::nullopt;
+  }
+  KeySample sample(topic->partitions, {});
+  std::size_t sampled = 0;
+  for (std::int32_t i = 0; i < topic->partitions && sampled < KeySample::kPartitionsMax; ++i) {
+    const TopicPartition partition{name, PartitionId(i)};
+    if (mode.is_unused(partition)) {
+      continue;
+    }
+    const Result<Replica> replica = mode.open(partition, PartitionUse::kAnyReplica);
+    sampled += replica.ok() && sample_replica(*replica->log, sample) ? 1U : 0U;
+  }
+  return sample.revealed();
+}
 
 // Adds one result per topic name. A name that occurs twice is refused.
 template <class Topics, class Results, class Action>
@@ -279,32 +333,52 @@ Outcome TopicHandler::check_new_partitions(
   return {};
 }
 
+void TopicHandler::grow(const protocol::CreatePartitionsRequest::Topic& topic,
+                        std::optional<weir::internal::KeyHash> hash, Mode::Options options,
+                        AsyncReply<protocol::CreatePartitionsResponse>& reply,
+                        const OutcomeCallback& done) const {
+  std::vector<NodeIds> assignment;
+  if (topic.assignments) {
+    for (const auto& given : *topic.assignments) {
+      assignment.push_back(given.broker_ids);
+    }
+  }
+  // If the hash cannot be set, as during an upgrade, the log warns of a growth without order.
+  const auto add_partitions = [this, name = topic.name, count = topic.count, assignment, options,
+                               done](const Outcome& /*of setting the hash*/) {
+    mode_.grow_topic(name, count, assignment, options, done);
+  };
+  if (hash) {
+    mode_.alter_topic(topic.name,
+                      {{{weir::internal::kKeyHashSetting, std::string(name_of(*hash))}}, {}},
+                      options, reply.expect<Outcome>(add_partitions));
+  } else {
+    add_partitions({});
+  }
+}
+
 void TopicHandler::create_partitions(const protocol::CreatePartitionsRequest& request,
                                      Call& call) const {
   AsyncReply<protocol::CreatePartitionsResponse> reply(call);
   const Outcome total = check_partition_total(partition_total(request, mode_, call.access));
-  for_each_name(request.topics, reply.response().results,
-                [&](const auto& topic, auto& result) -> Outcome {
-                  if (!call.access.allows_topic(Operation::kAlter, topic.name)) {
-                    return {error::kTopicAuthorizationFailed};
-                  }
-                  if (Outcome checked = check_new_partitions(topic); !checked.ok()) {
-                    return checked;
-                  }
-                  if (!total.ok()) {
-                    return Outcome(total);
-                  }
-                  std::vector<NodeIds> assignment;
-                  if (topic.assignments) {
-                    for (const auto& given : *topic.assignments) {
-                      assignment.push_back(given.broker_ids);
-                    }
-                  }
-                  mode_.grow_topic(topic.name, topic.count, assignment,
-                                   change_options(request.timeout_ms, request.validate_only),
-                                   reply.store_in(result));
-                  return {};
-                });
+  for_each_name(
+      request.topics, reply.response().results, [&](const auto& topic, auto& result) -> Outcome {
+        if (!call.access.allows_topic(Operation::kAlter, topic.name)) {
+          return {error::kTopicAuthorizationFailed};
+        }
+        if (Outcome checked = check_new_partitions(topic); !checked.ok()) {
+          return checked;
+        }
+        if (!total.ok()) {
+          return Outcome(total);
+        }
+        // Admin::grow_topic() means the same on every log, and the tool decides itself.
+        const bool may_infer = !request.validate_only && call.frame.client_id != "weir";
+        grow(topic, may_infer ? infer_key_hash(mode_, topic.name, topic.count) : std::nullopt,
+             change_options(request.timeout_ms, request.validate_only), reply,
+             reply.store_in(result));
+        return {};
+      });
   reply.send();
 }
 

@@ -19,6 +19,11 @@ class TopicHandler {
   Outcome check_deletion(protocol::DeleteTopicsResponse::Entry& entry,
                          const Authorizer& access) const;
   Outcome check_new_partitions(const protocol::CreatePartitionsRequest::Topic& topic) const;
+  // With `hash`, it sets weir.key.hash first.
+  void grow(const protocol::CreatePartitionsRequest::Topic& topic,
+            std::optional<weir::internal::KeyHash> hash, Mode::Options options,
+            AsyncReply<protocol::CreatePartitionsResponse>& reply,
+            const OutcomeCallback& done) const;
 
   const BrokerOptions& options_;
   Mode& mode_;

@@ -15,8 +15,17 @@ struct DecompressionBudget;  // log/format/record/compression.h
 // one by one when they were taken: they are not again, however long the batch has waited.
 enum class AppendOrigin { kClient, kBuilder, kSink, kCoordinator };
 
+// What a writer does with a batch that the growth of its topic refuses. Unless the topic is strict
+// (KeyPlacement), a batch is refused only if that loses no record.
+enum class AfterRefusal : std::uint8_t {
+  kNothing,     // acks=0
+  kRetry,       // in the same partition, as Kafka's producers do
+  kPlaceAgain,  // by the new partition count
+};
+
 struct AppendOptions {
   AppendOrigin origin = AppendOrigin::kClient;
+  AfterRefusal after_refusal = AfterRefusal::kRetry;
   // What start_verification() gave; 0: none. Only a client's first batch of a transaction needs it.
   std::uint64_t verification = 0;
   // Of the batch's transaction. From 2 on, a marker has a later epoch than its records, and a client's

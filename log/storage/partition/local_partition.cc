@@ -238,6 +238,7 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
   result.leader_epoch = epoch;
   if (result.has_misplaced_key) {
     traffic_.count_misplaced_batch();
+    traffic_.count_misplaced_records(result.keys_past_cut);
   }
   return result;
 }
@@ -245,22 +246,27 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
 Result<Partition::Appended> LocalPartition::check_batch(SharedBytes& batch,
                                                         const AppendOptions& options,
                                                         const PartitionSettings& settings) {
+  const bool may_refuse = options.after_refusal != AfterRefusal::kNothing;
   // A transaction can add a partition before it opens, and then needs its marker.
-  if (!settings.placement.is_open(options_.name.partition) &&
+  if (may_refuse && !settings.placement.is_open(options_.name.partition) &&
       options.origin != AppendOrigin::kCoordinator) [[unlikely]] {
     return not_open_yet(options_.name);
   }
   KeyCheck keys(settings.placement, options_.name);
   Appended result;
   WEIR_TRY_ASSIGN(result.log_append_time, prepare_batch(batch, options, settings, keys));
+  const bool refuses_keys = options.after_refusal == AfterRefusal::kPlaceAgain ||
+                            (may_refuse && settings.placement.is_strict);
+  const Status verdict = refuses_keys ? keys.verdict() : Status();
   if (has_producer(batch)) [[unlikely]] {
     WEIR_TRY_ASSIGN(const std::optional<Appended> answer, check_producer(batch, options));
     if (answer) {
       return *answer;
     }
-    WEIR_TRY(keep_sequence(batch, keys.verdict()));
+    WEIR_TRY(keep_sequence(batch, verdict));
   }
-  WEIR_TRY(keys.verdict());
+  WEIR_TRY(verdict);
+  result.keys_past_cut = keys.keys_past_cut();
   result.has_misplaced_key = keys.has_misplaced_key();
   return result;
 }
@@ -645,7 +651,7 @@ Status LocalPartition::set_settings(const PartitionSettings& settings) {
     }
     if (set.ok()) {
       const MutexLock lock(mutex_);
-      is_cut = settings.placement.enforced > settings_.placement.enforced &&
+      is_cut = settings.placement.sealed > settings_.placement.sealed &&
                settings.placement.is_open(options_.name.partition);
       settings_ = settings;
     }

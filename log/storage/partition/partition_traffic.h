@@ -35,6 +35,9 @@ class PartitionTraffic {
   // The appended batches with a key that an announced growth moves to another partition.
   void count_misplaced_batch() { ++misplaced_batches_; }
   std::uint64_t misplaced_batches() const { return misplaced_batches_; }
+  // The appended records that have missed the cut of a growth.
+  void count_misplaced_records(std::uint64_t records) { misplaced_records_ += records; }
+  std::uint64_t misplaced_records() const { return misplaced_records_; }
 
  private:
   struct Direction {
@@ -52,6 +55,7 @@ class PartitionTraffic {
   Direction in_;
   Direction out_;
   std::atomic<std::uint64_t> misplaced_batches_ = 0;
+  std::atomic<std::uint64_t> misplaced_records_ = 0;
 };
 
 }  // namespace weir::log

@@ -156,7 +156,8 @@ class PartitionView {
     // Nothing was appended: the batch is one of the producer's last five and has its offsets, or
     // the transaction of the marker has ended already.
     bool duplicate = false;
-    bool has_misplaced_key = false;  // for the partition count of an announced growth
+    bool has_misplaced_key = false;   // for the partition count of an announced growth
+    std::uint32_t keys_past_cut = 0;  // the records that KeyPlacement::sealed places elsewhere
   };
   // Appends one whole batch: validates it, gives it the topic's codec if it has another, assigns
   // offsets, stamps epoch (and time), writes it. The buffer is stamped in place, so the caller must

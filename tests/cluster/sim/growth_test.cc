@@ -126,7 +126,7 @@ class KeyedProducer {
 struct GrowthScenario : Scenario {
   explicit GrowthScenario(std::uint64_t seed = 1) : Scenario({}, seed) {
     work.clients.pause = ms(100);
-    cluster.create_topic({kTopic, 2, {{"weir.key.hash", "murmur2"}}});
+    cluster.create_topic({kTopic, 2, {{"weir.key.hash", "murmur2"}, {"weir.ordered", "true"}}});
   }
 
   KeyedProducer& add_producer(Duration lag) {

@@ -42,6 +42,7 @@ TEST_F(Watched, TheCutIsTheEndAtTheSealOnceThatIsReplicated) {
   facts = {PartitionId(0), LeaderEpoch(2), true, 0, Offset(15), Offset(14)};
   EXPECT_EQ(after(1000), kNoOffset);
   facts.log_end = Offset(30);
+  facts.misplaced_batches = 1;  // a stale producer must not keep the children closed
   facts.replicated_end = Offset(16);
   EXPECT_EQ(after(0), Offset(15));
 }

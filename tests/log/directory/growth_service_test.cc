@@ -23,6 +23,7 @@ struct Sent {
   AppendOrigin origin = AppendOrigin::kClient;
   Codec codec = Codec::kNone;
   NullableBytes value = ByteView("v");
+  AfterRefusal after_refusal = AfterRefusal::kPlaceAgain;
 };
 
 // The topic "t" has two partitions.
@@ -41,8 +42,10 @@ struct GrowingDirectory : test::TieredDirectory {
     builder.append({sent.key ? ByteView(*sent.key) : NullableBytes(), sent.value, clock.now(), {}});
     WEIR_TRY_ASSIGN(const auto partition,
                     log->partition_for_append({"t", PartitionId(sent.partition)}));
+    AppendOptions options(sent.origin);
+    options.after_refusal = sent.after_refusal;
     WEIR_TRY_ASSIGN(const Partition::Appended appended,
-                    partition->append(builder.seal(sent.producer), sent.origin));
+                    partition->append(builder.seal(sent.producer), options));
     WEIR_TRY(await_high_watermark(partition, appended.next_offset, std::chrono::seconds(60)));
     return appended;
   }
@@ -92,6 +95,27 @@ TEST(GrowthService, AnnouncesSealsAndOpens) {
   EXPECT_EQ(d.refusal({2, kKey6}), std::nullopt);
   EXPECT_EQ(d.refusal({2, kKey4}), Errc::kInvalidRecord);
   EXPECT_GT(d.log->growth_step(), std::chrono::hours(1));
+}
+
+Sent moving_key(std::int32_t partition, AfterRefusal after_refusal) {
+  return {.partition = partition, .key = kKey6, .after_refusal = after_refusal};
+}
+
+TEST(GrowthService, AcceptsAndCountsWhatItsWriterCannotPlaceAgain) {
+  GrowingDirectory d;
+  ASSERT_TRUE(succeeds(d.grow(4)));
+  EXPECT_EQ(d.refusal(moving_key(0, AfterRefusal::kRetry)), std::nullopt);
+  EXPECT_EQ(d.refusal(moving_key(2, AfterRefusal::kRetry)), Errc::kUnavailable);
+  EXPECT_EQ(d.refusal(moving_key(2, AfterRefusal::kNothing)), std::nullopt);
+  EXPECT_EQ(d.complete(), "2>4:1/0");
+  EXPECT_EQ(d.refusal(moving_key(0, AfterRefusal::kRetry)), std::nullopt);
+  EXPECT_EQ(d.refusal(moving_key(0, AfterRefusal::kNothing)), std::nullopt);
+  EXPECT_EQ(d.at(0)->traffic().misplaced_records(), 2U);
+
+  ASSERT_TRUE(succeeds(d.log->alter_topic("t", {{"weir.ordered", "true"}}, {})));
+  EXPECT_EQ(d.refusal(moving_key(0, AfterRefusal::kRetry)), Errc::kInvalidRecord);
+  EXPECT_EQ(d.refusal(moving_key(0, AfterRefusal::kNothing)), std::nullopt);
+  EXPECT_EQ(d.at(0)->traffic().misplaced_records(), 3U);
 }
 
 TEST(GrowthService, ChecksKeysOnEveryAppendPath) {

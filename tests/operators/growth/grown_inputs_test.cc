@@ -131,6 +131,21 @@ TEST_F(GrownInputs, CountARecordOfAStaleProducerAndKeepItsOneState) {
   EXPECT_THAT(log.text(), HasSubstr("still uses an earlier partition count"));
 }
 
+TEST_F(GrownInputs, PlaceARecordAboveItsCutByTimeAndCountIt) {
+  const testing::CapturedLog log;
+  send(0, moves_, "a", 10);
+  grow_in_order("in", 2);
+  send(1, moves_, "b", 20);
+  send(0, moves_, "c", 30);
+  send(1, moves_, "d", 40);
+  ASSERT_TRUE(succeeds(start(recent_values())));
+
+  EXPECT_THAT(results(), ::testing::Contains(moves_ + "=a b c"));
+  EXPECT_EQ(results().size(), 4U);
+  EXPECT_EQ(metric_total(*app_, "weir_task_misplaced_records_total"), 1);
+  EXPECT_THAT(log.text(), HasSubstr("still uses an earlier partition count"));
+}
+
 TEST_F(GrownInputs, CountARecordOfAStaleProducerInTheBacklog) {
   ASSERT_TRUE(succeeds(start(recent_values())));
   app_.reset();

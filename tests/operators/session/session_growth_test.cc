@@ -471,6 +471,7 @@ TEST_P(GrowingSessions, AStaleRecordReachesTheOneStateOfItsSession) {
   grow_plainly(6);
   send_all();
   run_to_end();
+  EXPECT_THAT(lines.lines(), Contains(Pair(LogLevel::kWarn, HasSubstr("without cuts"))));
   run(110);  // without state, until the children's commits have been read
   may_overlap = !options.has_state;
   int stale = 0;
@@ -496,6 +497,23 @@ TEST_P(GrowingSessions, AStaleRecordReachesTheOneStateOfItsSession) {
     EXPECT_EQ(std::set(handled[session].begin(), handled[session].end()).size(), 16U) << session;
     EXPECT_TRUE(!options.has_state || stored(session, "count") == count) << session;
   }
+}
+
+TEST_P(GrowingSessions, ARecordAboveItsCutIsCountedAndReachesItsState) {
+  open();
+  send_all();
+  grow(6);
+  send_all();
+  run_to_end();
+  run(110);
+  may_overlap = !options.has_state;
+  send(moving(0, 6), 2);
+  run_to_end();
+  EXPECT_EQ(stale_records(), 1);
+  EXPECT_THAT(lines.lines(), Contains(Pair(LogLevel::kWarn, HasSubstr("earlier partition count"))));
+  EXPECT_THAT(lines.lines(),
+              ::testing::Not(Contains(Pair(LogLevel::kWarn, HasSubstr("without cuts")))));
+  expect_serial();
 }
 
 TEST_P(GrowingState, ARewindWithSkipsAppliedAppliesNothingTwice) {

@@ -38,7 +38,7 @@ TEST(KeyHash, PlacesKeysAsTheProducersDo) {
   EXPECT_FALSE(is_hashed(KeyHash::kMurmur2, NullableBytes()));
 }
 
-TEST(MemoryGrowth, CutsAtTheEndsAndRefusesMovedKeys) {
+TEST(MemoryGrowth, CutsAtTheEndsAndRefusesMovedKeysOfAnOrderedTopic) {
   GrowingTopic topic(2);
   topic.send(0, 3);
   topic.send(1, 2);
@@ -46,6 +46,8 @@ TEST(MemoryGrowth, CutsAtTheEndsAndRefusesMovedKeys) {
   const GrownTopic grown = describe_growth(topic.log, "t").value();
   EXPECT_EQ(grown.growth.to_string(), "2>4:3/2");
   EXPECT_EQ(grown.hash, KeyHash::kMurmur2);
+  EXPECT_TRUE(topic.try_send(0, topic.key_of(2, 4)).ok());
+  ASSERT_TRUE(topic.log.admin().alter_topic("t", {{"weir.ordered", "true"}}, {}).ok());
   EXPECT_EQ(topic.try_send(0, topic.key_of(2, 4)).error().code(), Errc::kInvalidRecord);
   EXPECT_TRUE(topic.try_send(0, topic.key_of(0, 4)).ok());
   EXPECT_EQ(topic.log.admin().offsets({"t", PartitionId(0)})->leader_epoch, LeaderEpoch(2));
@@ -81,6 +83,15 @@ TEST(FamilyCount, RisesAsRetentionPassesTheCuts) {
   EXPECT_EQ(family_count(topic.log, "t").value(), 4);
   topic.delete_before(3, 1);
   EXPECT_EQ(family_count(topic.log, "t").value(), 12);
+}
+
+TEST(FamilyCount, KeepsAMisplacedRecordInTheFamilyOfItsKey) {
+  GrowingTopic topic(2);
+  topic.grow_in_order(4);
+  topic.send(1, 1);
+  EXPECT_EQ(family_count(topic.log, "t").value(), 4);
+  topic.send(1, 1, 3);
+  EXPECT_EQ(family_count(topic.log, "t").value(), 2);
 }
 
 TEST(FamilyCount, AlwaysDividesThePartitionCount) {

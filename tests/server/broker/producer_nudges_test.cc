@@ -24,9 +24,11 @@ struct Nudged : broker_test::BrokerFixture {
   std::int16_t admit(std::int32_t index, const std::vector<std::string>& values,
                      const BatchBuilder::Producer& producer = {}) {
     const std::string batch = broker_test::batch_of(values, producer);
-    return nudges.admit(session, *at(index), read_batch_header(batch).value(), batch).code;
+    return nudges.admit(session, *at(index), read_batch_header(batch).value(), batch, after_refusal)
+        .code;
   }
 
+  AfterRefusal after_refusal = AfterRefusal::kRetry;
   const BrokerOptions options;
   const std::unique_ptr<broker::Mode> mode = broker::make_standalone_mode(*directory);
   broker::Session session{*directory, options, *mode, {}, clock, [] {}};
@@ -89,6 +91,25 @@ TEST_F(Nudged, AMisplacedKeyRepeatsItAtMostTwiceASecond) {
   clock.advance(milliseconds(1));
   broker::ProducerNudges::on_misplaced_key(session, *at(0));
   EXPECT_EQ(admit(0, {"c"}), kNotLeader);
+}
+
+TEST_F(Nudged, AfterTheGrowthEachRepetitionWaitsTwiceAsLong) {
+  ASSERT_TRUE(directory->finish_growth(GrowthService::Topics::kAll).ok());
+  for (const int wait_ms : {500, 1000, 2000}) {
+    EXPECT_EQ(admit(0, {"a"}), kNotLeader);
+    EXPECT_EQ(admit(0, {"a"}), 0);
+    clock.advance(milliseconds(wait_ms - 1));
+    broker::ProducerNudges::on_misplaced_key(session, *at(0));
+    EXPECT_EQ(admit(0, {"b"}), 0);
+    clock.advance(milliseconds(1));
+    broker::ProducerNudges::on_misplaced_key(session, *at(0));
+  }
+}
+
+TEST_F(Nudged, ABatchWithoutAcknowledgmentIsNeverRefused) {
+  after_refusal = AfterRefusal::kNothing;
+  EXPECT_EQ(admit(0, {"a"}), 0);
+  EXPECT_EQ(admit(1, {"b"}), 0);
 }
 
 }  // namespace weir::log::producer_nudges_test

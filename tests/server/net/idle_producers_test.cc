@@ -68,7 +68,22 @@ TEST_F(IdleProducers, AnAnnouncementEndsOnlyTheConnectionsOfTheTopicsIdleProduce
   idle.send(request_bytes(moving_key_for(0), 8));
   complete_growth();
   EXPECT_EQ(growth(), "2>4:1/0");
+  EXPECT_EQ(produce(RawClient(address_), moving_key_for(0)), 0);
+  ASSERT_TRUE(log_->admin().alter_topic("keyed", {{"weir.ordered", "true"}}, {}).ok());
   EXPECT_EQ(produce(RawClient(address_), moving_key_for(0)), kInvalidRecord);
+}
+
+TEST_F(IdleProducers, AConnectionThatHasWrittenWithoutAcknowledgmentStaysOpen) {
+  const RawClient unacknowledged(address_);
+  const RawClient idle(address_);
+  protocol::ProduceRequest request = moving_key_for(0, "plain");
+  request.acks = 0;
+  unacknowledged.send(request_bytes(request, 8));
+  EXPECT_EQ(produce(unacknowledged, moving_key_for(0)), 0);
+  EXPECT_EQ(produce(idle, moving_key_for(0)), 0);
+  ASSERT_TRUE(log_->admin().grow_topic("keyed", 4).ok());
+  EXPECT_EQ(idle.receive(), std::nullopt);
+  EXPECT_EQ(produce(unacknowledged, moving_key_for(0, "plain")), 0);
 }
 
 }  // namespace weir::log::idle_producers_test

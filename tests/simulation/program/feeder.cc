@@ -96,8 +96,11 @@ class RdKafkaClient {
         line.value.size(), RD_KAFKA_VTYPE_TIMESTAMP, line.timestamp, RD_KAFKA_VTYPE_MSGFLAGS,
         RD_KAFKA_MSG_F_COPY, RD_KAFKA_VTYPE_END));
   }
+  // rd_kafka_flush() would override linger.ms.
   Status flush() {
-    rd_kafka_flush(producer_.get(), -1);
+    while (rd_kafka_outq_len(producer_.get()) > 0) {
+      rd_kafka_poll(producer_.get(), 1000);
+    }
     return failure_;
   }
 
