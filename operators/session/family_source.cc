@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 namespace weir::internal {
@@ -20,6 +21,10 @@ constexpr Duration kCommitWaitPoll = std::chrono::milliseconds(10);
 constexpr Duration kCutWaitPoll = std::chrono::milliseconds(100);
 constexpr Duration kFirstFamilyNotice = std::chrono::seconds(5);
 constexpr Duration kNextFamilyNotice = std::chrono::seconds(30);
+
+bool has_unknown_cut(const std::vector<GrowthCut>& cuts) {
+  return std::ranges::count(cuts, kNoOffset, &GrowthCut::offset) > 0;
+}
 
 // Without recorded cuts, a stale producer's records cannot be told from those before the growth.
 void warn_if_grown_without_cuts(Backend& log, const std::string& group, const std::string& topic) {
@@ -146,8 +151,8 @@ std::vector<PartitionOffset> FamilySource::idle_children(
       continue;
     }
     const Known& known = offsets_.at(child->name);
-    const bool is_due =
-        known.origin != Origin::kCommit || (child->is_gated && shared_.host.stamps != nullptr);
+    const bool is_due = known.origin != Origin::kCommit ||
+                        (child->fetched == kNoOffset && shared_.host.stamps != nullptr);
     const auto is_relative = [&](const PartitionOffset& one) {
       return group_.lead_of(one.first) == child->lead;
     };
@@ -403,6 +408,14 @@ Result<std::vector<RecordBlock>> FamilySource::poll(Duration timeout) {
   }
   if (gates_.empty()) {
     return fetched;
+  }
+  // Records that lie above a cut must not raise the stamps of its child, so an answer of the gate
+  // that is older than they are will not do.
+  if (!fetched.empty() && shared_.host.stamps != nullptr &&
+      std::ranges::any_of(assigned_,
+                          [](const Member* child) { return has_unknown_cut(child->cuts); })) {
+    std::ranges::for_each(gates_ | std::views::values, &GrowthGate::ask_again);
+    review(shared_.clock.monotonic());
   }
   std::vector<RecordBlock> blocks;
   for (RecordBlock& block : fetched) {

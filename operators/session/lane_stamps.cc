@@ -202,9 +202,10 @@ void LaneStamps::inherit(const TopicPartition& child, const GrowthCut& cut) {
   const auto end = cut.offset == kNoOffset
                        ? parent.entries.end()
                        : std::ranges::lower_bound(parent.entries, cut.offset, {}, &Entry::offset);
+  // Even from an empty parent it gets a stamp, so that a restart does not take it for a new child.
   heir->second.before =
-      std::max(heir->second.before,
-               end == parent.entries.begin() ? parent.before : std::prev(end)->place.stamp);
+      std::max({Stamp(), heir->second.before,
+                end == parent.entries.begin() ? parent.before : std::prev(end)->place.stamp});
 }
 
 void LaneStamps::inherit_if_new(const TopicPartition& child,

@@ -136,6 +136,12 @@ TEST(EqualResults, WhenTheInputEndsDuringARebalance) {
   EXPECT_EQ(check(generate_scenario(2042, kMidnight), {}), "");
 }
 
+// The lanes fetch records above a cut before their gate would ask for it again.
+TEST(EqualResults, WhenLanesReadPastACutThatTheyDoNotKnowYet) {
+  const Scenario scenario = generate_scenario(2871, kMidnight);
+  EXPECT_EQ(check(with_tombstones(scenario), Disturbances::draw(scenario)), "");
+}
+
 TEST(EqualResults, WithRealThreadsOnTheEmbeddedLog) {
   check_seeds(10'000, testing::rounds<std::uint64_t>(6, 200),
               [](const Scenario&) { return Disturbances{.has_threads = true}; });
