@@ -137,13 +137,13 @@ Result<std::uint64_t> verify(Run& run, Backend& log, Operator op, const Load& lo
                              const Sample& sample) {
   WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets({"out", PartitionId(0)}));
   WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSource> source, open_source(log, "out"));
-  const auto results = static_cast<std::uint64_t>(offsets.high_watermark.value());
-  run.note("results", static_cast<double>(results) / static_cast<double>(run.items()),
-           "results/record");
+  const auto end = static_cast<std::uint64_t>(offsets.high_watermark.value());
+  std::uint64_t results = 0;
   const std::size_t key_size = std::to_string(load.keys).size();
   std::unordered_map<std::string, std::int64_t> last;
   std::unordered_map<std::string, std::int64_t> sums;
-  WEIR_TRY(read_records(*source, results, [&](const RecordBlock& block) {
+  WEIR_TRY(read_records(*source, end, [&](const RecordBlock& block) {
+    results += block.records.size();
     for (const RecordView& record : block.records) {
       if (const std::string key(record.key.view().substr(0, key_size)); sample.contains(key)) {
         const std::int64_t count =
@@ -152,6 +152,8 @@ Result<std::uint64_t> verify(Run& run, Backend& log, Operator op, const Load& lo
       }
     }
   }));
+  run.note("results", static_cast<double>(results) / static_cast<double>(run.items()),
+           "results/record");
   for (const auto& [key, times] : sample) {
     WEIR_TRY(expect(sums[key] == expected_sum(op, load, times), "wrong counts for key " + key));
   }

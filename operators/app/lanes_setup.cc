@@ -74,9 +74,8 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
     options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
     options.transaction = SessionTransaction::kBulk;  // a slow key delays no other key
   }
-  if (reads_committed(app) || plan.is_repartition_topic(source)) {
-    options.isolation_level = "read_committed";
-  }
+  const bool is_committed = reads_committed(app) || plan.is_repartition_topic(source);
+  options.isolation_level = is_committed ? "read_committed" : "read_uncommitted";
   options.has_state = !lanes.lanes->state_serde.empty();
   options.lanes.has_threads = !app.manual_stepping;
   options.lanes.commit_interval = std::chrono::milliseconds(app.commit_interval_ms);

@@ -101,11 +101,8 @@ OrderStage OrderBoard::stage(std::size_t sub_topology) const {
     }
   }
   std::ranges::sort(stage.partitions);
-  const bool lanes_read_committed =
-      lanes.has_value() && !stage.holds &&
-      plan_.nodes[*lanes].lanes->options.isolation_level == "read_committed";
   for (const TopicPartition& partition : stage.partitions) {
-    stage.is_stable_only.push_back(lanes_read_committed || is_stable_only(partition.topic));
+    stage.is_stable_only.push_back(is_stable_only(partition.topic));
   }
   return stage;
 }

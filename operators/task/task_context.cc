@@ -145,7 +145,7 @@ void TaskContext::drop(DropReason reason, const Flow& flow, std::string_view nam
 
 void TaskContext::divert(DropReason reason, const Error& cause, const Flow& flow,
                          std::string_view name) {
-  write_dead_letter(ErrorStage::kProcessing, cause, flow, errc_name(cause.code()));
+  write_dead_letter(ErrorResponse::kContinue, cause, flow, errc_name(cause.code()));
   drop(reason, flow, name);
 }
 
@@ -162,7 +162,7 @@ ErrorResponse TaskContext::response(ErrorStage stage) const {
 }
 
 void TaskContext::reject(ErrorStage stage, Error error, const Flow& flow, std::string_view name) {
-  write_dead_letter(stage, error, flow, errc_name(error.code()));
+  write_dead_letter(response(stage), error, flow, errc_name(error.code()));
   follow_policy(stage, std::move(error), flow, name);
 }
 
@@ -171,7 +171,7 @@ void TaskContext::function_threw(ErrorStage stage, std::string_view name, const 
     throw;  // it was reported where it arose
   }
   Thrown thrown = describe_exception();
-  write_dead_letter(stage, thrown.error, flow, thrown.type);
+  write_dead_letter(response(stage), thrown.error, flow, thrown.type);
   follow_policy(stage,
                 std::move(thrown.error)
                     .with_context(fmt::format(
@@ -203,7 +203,7 @@ void TaskContext::follow_policy(ErrorStage stage, Error error, const Flow& flow,
   drop(reason, flow, name);
 }
 
-void TaskContext::write_dead_letter(ErrorStage stage, const Error& error, const Flow& flow,
+void TaskContext::write_dead_letter(ErrorResponse then, const Error& error, const Flow& flow,
                                     std::string_view exception) {
   if (dead_letters_ == nullptr) {
     return;
@@ -220,7 +220,7 @@ void TaskContext::write_dead_letter(ErrorStage stage, const Error& error, const 
               ByteView(std::to_string(flow.record.partition.value())));
   headers.add("__streams.errors.offset", ByteView(std::to_string(flow.record.offset.value())));
 
-  const bool is_fatal = response(stage) == ErrorResponse::kFail;
+  const bool is_fatal = then == ErrorResponse::kFail;
   SinkBuffer& letters = is_fatal ? *fatal_letters_ : *dead_letters_;
   std::string& out = letters.bytes();
   SinkMark mark{.begin = out.size()};

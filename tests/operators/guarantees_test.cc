@@ -337,6 +337,17 @@ TEST_P(Guarantees, DeadLetterRecordsFollowTheGuarantee) {
   EXPECT_EQ(committed_keys("dead").size(), repeats_output() ? 2U : 1U);
 }
 
+TEST_P(Guarantees, TheLetterOfARecordFromTheFutureIsCommittedWithItsOffset) {
+  options_.dead_letter_topic = "dead";
+  options_.timestamp_after_max_ms = 1000;
+  world_.append({"lines", PartitionId(0)}, "early", "early", world_.clock.now() + 600'000);
+  const auto app = start(count_and_copy());
+
+  EXPECT_EQ(drained_counts(*app), Counts());
+
+  EXPECT_THAT(committed_keys("dead"), ElementsAre("early"));
+}
+
 TEST_P(Guarantees, TheLetterOfARecordThatStopsTheTaskIsAbortedOnlyUnderExactlyOnce) {
   options_.dead_letter_topic = "dead";
   produce({"bad"});

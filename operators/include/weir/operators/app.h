@@ -181,8 +181,8 @@ class DrainWatch {
 
 /// A running application: the tasks of a topology, spread over threads, on a log.
 ///
-/// State is exact after any crash. Records in output topics may repeat unless `processing.guarantee`
-/// is `exactly_once_v2`. The application's files are in `<state.dir>/<application.id>/`.
+/// State is exact after any crash. So is the output, within the limits of `processing.guarantee`
+/// (`docs/reference/guarantees.md`). The application's files are in `<state.dir>/<application.id>/`.
 ///
 /// Errors: the application enters `AppState::kError` if a function throws or bytes cannot be decoded
 /// (unless the `ErrorPolicies` say otherwise), or if the log fails for longer than `task.timeout.ms`.

@@ -216,7 +216,7 @@ class TaskContext {
   void function_threw(ErrorStage stage, std::string_view name, const Flow& flow);
 
  private:
-  void write_dead_letter(ErrorStage stage, const Error& error, const Flow& flow,
+  void write_dead_letter(ErrorResponse then, const Error& error, const Flow& flow,
                          std::string_view exception);
   void follow_policy(ErrorStage stage, Error error, const Flow& flow, std::string_view name);
 
