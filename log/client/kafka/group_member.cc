@@ -81,6 +81,7 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
   std::unique_ptr<GroupMember> member(new GroupMember());
   member->group_ = group;
   member->instance_id_ = options.instance_id;
+  member->keeps_instance_ = !options.instance_id.empty();
   member->is_cooperative_ = strategy_of(options.assignors) == kCooperativeSticky;
   member->waker_ = std::move(waker);
   member->listed_term_ = listed_term_of(*client);
@@ -118,7 +119,7 @@ GroupMember::~GroupMember() {
   bool must_abandon = destroy_may_crash();
   // A cooperative member without partitions closes without leaving, so the next rebalance would wait
   // for its session to time out. Unsubscribing leaves as soon as a rebalance in progress has ended.
-  if (is_cooperative_ && instance_id_.empty() && !must_abandon) {
+  if (is_cooperative_ && !keeps_instance_ && !must_abandon) {
     rd_kafka_unsubscribe(client_->get());
     serve_while([&] { return has_events() || is_listed(); });
   }

@@ -21,6 +21,8 @@ class GroupMember {
                                                      std::function<void()> waker);
   ~GroupMember();
 
+  // Makes the destructor leave the group even if the member is static.
+  void give_up_instance() { keeps_instance_ = false; }
   Status subscribe(const std::vector<std::string>& topics);
   // Completes the rebalance step that the previous call returned, and returns the next one.
   Result<std::optional<Rebalance>> next_rebalance(Duration timeout = Duration::zero());
@@ -55,6 +57,7 @@ class GroupMember {
   Duration max_poll_interval_{};
   Deadline poll_due_{Duration::zero()};
   bool is_cooperative_ = false;
+  bool keeps_instance_ = false;
   bool was_assigned_ = false;
   bool has_wrong_assignor_ = false;
 };

@@ -22,13 +22,11 @@ Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
     return Error(Errc::kUnsupported, "cannot join group " + id_ +
                                          ": librdkafka cannot send user data with a subscription");
   }
-  const bool drops_topic = std::ranges::any_of(
-      subscription_, [&](const std::string& one) { return std::ranges::count(topics, one) == 0; });
-  subscription_ = std::move(topics);
+  const bool drops_topic =
+      !std::ranges::all_of(std::exchange(subscription_, std::move(topics)),
+                           [this](const std::string& topic) { return subscribes_to(topic); });
   if (member_) {
-    // A broker gives a restarted static member its old assignment, whatever it subscribes to.
-    needs_new_member_ |= drops_topic && options_.prefers_cooperative && member_->is_cooperative() &&
-                         options_.instance_id.empty();
+    needs_new_member_ |= drops_topic && is_replaceable();
     WEIR_TRY(needs_new_member_ ? Status() : member_->subscribe(subscription_));
   } else {
     WEIR_TRY(prefers_cooperative() ? start_member({"cooperative-sticky"})
@@ -122,6 +120,7 @@ Status KafkaGroup::replace_member() {
     listener_->on_revoked(std::vector<TopicPartition>(owned_.begin(), owned_.end()));
   }
   forget_membership();
+  member_->give_up_instance();  // its successor would get the same assignment
   member_.reset();
   return start_member(assignors_);
 }
@@ -166,6 +165,11 @@ Status KafkaGroup::deliver(const Rebalance& rebalance) {
     upgrade_ends_ = Deadline(Duration::zero());
     last_member_id_ = assigned_member_id_ = member.member_id;
     owned_.insert(rebalance.partitions.begin(), rebalance.partitions.end());
+    // A broker gives a restarted static member its old assignment, whatever it subscribes to.
+    needs_new_member_ |= is_replaceable() && !options_.instance_id.empty() &&
+                         !std::ranges::all_of(owned_, [this](const TopicPartition& partition) {
+                           return subscribes_to(partition.topic);
+                         });
     listener_->on_assigned(rebalance.partitions);
     return {};
   }

@@ -5,6 +5,7 @@
 #include "log/client/kafka/membership_watch.h"
 #include "log/client/kafka/topic_catalog.h"
 
+#include <algorithm>
 #include <set>
 
 namespace weir::log::kafka {
@@ -48,6 +49,10 @@ class KafkaGroup final : public Group {
   bool prefers_cooperative() const {
     return options_.prefers_cooperative && options_.assignors.empty();
   }
+  bool subscribes_to(const std::string& topic) const {
+    return std::ranges::count(subscription_, topic) > 0;
+  }
+  bool is_replaceable() const { return options_.prefers_cooperative && member_->is_cooperative(); }
   Status start_member(std::vector<std::string> assignors);
   Status switch_assignor(Error refusal);
   bool may_become_cooperative();
