@@ -1,5 +1,6 @@
 #include "operators/query/store_pages.h"
 #include "operators/session/session_pages.h"
+#include "operators/session/session_stalls.h"
 
 #include <weir/operators/app.h>
 #include <weir/operators/app_snapshot.h>
@@ -9,15 +10,32 @@
 namespace weir {
 namespace {
 
+// One line for each stalled thread or lanes operator, after `problems`.
+std::vector<std::string> with_stalls(const App& app, std::vector<std::string> problems) {
+  for (const ThreadSnapshot& thread : app.snapshot().threads) {
+    if (!thread.stall.empty()) {
+      problems.push_back(
+          internal::Stall{std::chrono::milliseconds(thread.stalled_ms), thread.stall}.text());
+    }
+  }
+  for (const SessionStatus& lanes : app.session_status({.stuck_max = 0, .wait = {}})) {
+    if (const std::optional<internal::Stall> stall = internal::stall_of(lanes)) {
+      problems.push_back("group " + lanes.group + " has made " + stall->text());
+    }
+  }
+  return problems;
+}
+
 std::vector<std::string> problems_of(const App& app) {
   if (const Status error = app.error(); !error.ok()) {
     return {"the application has ended: " + error.error().to_string()};
   }
   switch (app.state()) {
     case AppState::kRunning:
-      return app.serde_outages();
+      return with_stalls(app, app.serde_outages());
     case AppState::kRebalancing:
-      return {"the application is restoring its stores or waiting for an input topic"};
+      return with_stalls(app,
+                         {"the application is restoring its stores or waiting for an input topic"});
     default:
       return {"the application is " + std::string(app_state_name(app.state()))};
   }

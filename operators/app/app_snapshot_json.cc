@@ -81,7 +81,8 @@ constexpr auto members(const TaskSnapshot* /*of*/) {
 constexpr auto members(const ThreadSnapshot* /*of*/) {
   using T = ThreadSnapshot;
   return std::tuple(Member{"silenceMs", &T::silence_ms}, Member{"blocked", &T::is_blocked},
-                    Member{"task", &T::task});
+                    Member{"task", &T::task}, Member{"stall", &T::stall},
+                    Member{"stalledMs", &T::stalled_ms});
 }
 constexpr auto members(const StoreSnapshot* /*of*/) {
   using T = StoreSnapshot;

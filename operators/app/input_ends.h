@@ -29,6 +29,11 @@ class InputEnds {
   // would count records as lag that have been processed since, so it is used only if the sample is
   // overdue.
   std::shared_ptr<const Reading> reading_for(MonotonicTime sampled);
+  // Never null. It asks for no further readings.
+  std::shared_ptr<const Reading> latest() const {
+    const MutexLock lock(mutex_);
+    return latest_;
+  }
 
   bool is_due() const;
   // After an error, the previous readings remain.

@@ -34,4 +34,14 @@ std::optional<TaskId> SampleBoard::task() const {
                 PartitionId(static_cast<std::int32_t>(number % kTasksPerSubTopology))};
 }
 
+void SampleBoard::set_stall(std::optional<Stall> stall) {
+  const MutexLock lock(mutex_);
+  stall_ = std::move(stall);
+}
+
+std::optional<Stall> SampleBoard::stall() const {
+  const MutexLock lock(mutex_);
+  return stall_;
+}
+
 }  // namespace weir::internal

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/instances/progress_watch.h"
 #include "operators/task/operator_counters.h"
 #include "operators/task/task_id.h"
 
@@ -49,11 +50,14 @@ class SampleBoard {
   // The task whose turn it is.
   void set_task(std::optional<TaskId> task);
   std::optional<TaskId> task() const;
+  void set_stall(std::optional<Stall> stall);
+  std::optional<Stall> stall() const;
 
  private:
   mutable Mutex mutex_;
   std::shared_ptr<const ThreadSample> latest_ WEIR_GUARDED_BY(mutex_) =
       std::make_shared<ThreadSample>();
+  std::optional<Stall> stall_ WEIR_GUARDED_BY(mutex_);
   std::atomic<MonotonicTime> active_at_{MonotonicTime::max()};  // max: it has not started
   std::atomic<std::int64_t> task_{-1};
 };

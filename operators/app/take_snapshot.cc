@@ -113,6 +113,13 @@ ThreadSnapshot thread_snapshot_of(AppCore& core, const SampleBoard& board, AppSt
   if (const std::optional<TaskId> task = board.task()) {
     thread.task = task->to_string();
   }
+  if (thread.is_blocked && thread.silence_ms >= snapshot_ms(ProgressWatch::kStalledAfter)) {
+    thread.stall = "a stream thread is blocked in a function or in a request to the log";
+    thread.stalled_ms = thread.silence_ms;
+  } else if (const std::optional<Stall> stall = board.stall(); is_working && stall.has_value()) {
+    thread.stall = stall->cause;
+    thread.stalled_ms = snapshot_ms(stall->age);
+  }
   return thread;
 }
 

@@ -41,6 +41,7 @@ void TaskMembership::leave() {
     group_->leave().ignore("the session timeout removes the member");
   }
   leads_.clear();
+  last_obstacle_.clear();
 }
 
 Status TaskMembership::join() {
@@ -76,11 +77,12 @@ Status TaskMembership::settle() {
   Peers& peers = core_.peers();
   peers.set_member_id(thread_, group_->metadata().member_id);
   WEIR_TRY_ASSIGN(const GroupView view, peers.describe(core_.options().application_id));
-  if (const std::string reason = obstacle(view); !reason.empty()) {
+  last_obstacle_ = obstacle(view);
+  if (!last_obstacle_.empty()) {
     if (core_.now() >= next_notice_) {
       next_notice_ = core_.now() + kWaitNoticeInterval;
       WEIR_WARN("waiting for tasks application={} thread={} reason=\"{}\"",
-                core_.options().application_id, thread_, reason);
+                core_.options().application_id, thread_, last_obstacle_);
     }
     return {};
   }

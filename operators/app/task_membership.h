@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace weir::internal {
@@ -38,6 +39,8 @@ class TaskMembership final : private GroupListener {
 
   // Whether the owned tasks may be started.
   bool is_settled() const { return is_settled_; }
+  // Why they may not, as of the last check; empty if they may, or outside the group.
+  const std::string& last_obstacle() const { return last_obstacle_; }
   std::vector<const TaskSpec*> owned() const;
   // Limits a wait, so that rebalances proceed.
   Duration limit(Duration timeout) const;
@@ -58,6 +61,7 @@ class TaskMembership final : private GroupListener {
   std::unique_ptr<Group> group_;
   std::vector<TaskSpec> candidates_;
   std::set<TopicPartition> leads_;  // owned
+  std::string last_obstacle_;
   bool is_joined_ = false;
   bool is_settled_ = false;
   bool was_settled_ = false;  // since set_candidates()

@@ -106,6 +106,7 @@ void Worker::step(Duration timeout) {
   if (!is_stopped()) {
     follow_directive(timeout);
     sampler_.step(tasks_.tasks(), inputs_);
+    stalls_.step();
   }
 }
 
@@ -484,6 +485,7 @@ void Worker::handle(Error error) {
   WEIR_WARN("tasks resume from their last commit thread={} error=\"{}\"", index_,
             error.to_string());
   revivals_.add(1);
+  stalls_.note_revival(error);
   retry_at_ = now + kTaskRetryInterval;
   if (error.code() == Errc::kTimedOut) {
     pacer_.timed_out();

@@ -7,6 +7,7 @@
 #include "operators/app/task_inputs.h"
 #include "operators/app/task_manager.h"
 #include "operators/app/task_membership.h"
+#include "operators/app/thread_stalls.h"
 #include "operators/commit/committer.h"
 
 #include <weir/runtime/lease_keeper.h>
@@ -78,6 +79,7 @@ class Worker final : public Runner {
   TaskSampler sampler_{core_, index_};
   TaskManager tasks_;
   TaskInputs inputs_;
+  ThreadStalls stalls_{core_, index_, {membership_, lease_, tasks_, inputs_, commits_}};
   CommitPacer pacer_;
   ReleasePacer release_pacer_;
   OrderDriver order_{core_, index_, release_pacer_, [this] { inputs_.wake(); }};

@@ -1,5 +1,7 @@
 #include "operators/session/session_pages.h"
 
+#include "operators/session/session_stalls.h"
+
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
 
@@ -12,8 +14,6 @@
 namespace weir {
 namespace {
 
-// Restores and commits take their time; this long none does.
-constexpr Duration kSilenceMax = std::chrono::seconds(30);
 // A record that holds up a whole partition for so long wants somebody's eyes.
 constexpr Duration kStuckMax = std::chrono::minutes(1);
 
@@ -48,10 +48,8 @@ std::vector<std::string> session_problems(const SessionStatus& status) {
     return {"the processor is closed"};
   }
   std::vector<std::string> problems = status.serde_outages;
-  if (report.silence > kSilenceMax) {
-    problems.push_back(fmt::format(
-        "nothing was polled for {} s: it restores state, or a call of the program does not return",
-        in_seconds(report.silence)));
+  if (const std::optional<internal::Stall> stall = internal::stall_of(status)) {
+    problems.push_back(stall->text());
   }
   if (report.signals.order_violations > 0) {
     problems.push_back(fmt::format("{} records were handled out of their session's order",

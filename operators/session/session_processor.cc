@@ -10,6 +10,7 @@
 #include "operators/session/session_guards.h"
 #include "operators/session/session_rows.h"
 #include "operators/session/session_setup.h"
+#include "operators/session/session_stalls.h"
 #include "operators/session/session_transactions.h"
 #include "operators/session/session_worker.h"
 #include "operators/session/session_writer.h"
@@ -94,6 +95,7 @@ class SessionProcessorImpl final : public SessionProcessor {
       done = maintain_stores();
     }
     if (done.ok()) {
+      watch_progress();
       status_file_->step(*this);
     } else {
       const MutexLock lock(mutex_);
@@ -158,6 +160,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   void release_partition(std::uint32_t number);
   void connect_partitions(SessionEngine::Parts& parts);
   void find_awaited_commits();
+  void watch_progress();
   void add_metrics();
   Status maintain_stores();
 
@@ -181,6 +184,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   CpuMeter cpu_;
   std::optional<ReleasePacer> release_pacer_;
   std::optional<StatusFile> status_file_;
+  SessionStalls stalls_;
   Mutex mutex_;
   std::string failure_ WEIR_GUARDED_BY(mutex_);                         // of run_once()
   std::map<std::string, std::int32_t> inputs_ WEIR_GUARDED_BY(mutex_);  // partition counts
@@ -354,6 +358,23 @@ void SessionProcessorImpl::find_awaited_commits() {
   }
 }
 
+void SessionProcessorImpl::watch_progress() {
+  const MonotonicTime now = shared_.clock.monotonic();
+  if (!stalls_.is_due(now)) {
+    return;
+  }
+  const SessionSignals signals = engine_->signals();
+  stalls_.observe(options().group,
+                  {.is_joining = backend_.is_shared() && families_->metadata().generation < 0,
+                   .is_unconfirmed = !shared_.lease.is_held() && !engine_->positions().empty(),
+                   .starting_partitions = engine_->starting_partitions(),
+                   .restored_records = restored_,
+                   .commits = signals.commits,
+                   .commit_failures = signals.commit_failures,
+                   .commit_interval = options().lanes.commit_interval},
+                  now);
+}
+
 Status SessionProcessorImpl::maintain_stores() {
   const std::vector<std::shared_ptr<SessionPartition>> owned = shared_.partitions.with_state();
   for (const std::shared_ptr<SessionPartition>& partition : owned) {
@@ -500,6 +521,7 @@ SessionStatus SessionProcessorImpl::status(const SessionQuery& query) {
   status.report = engine_->report(asked);
   std::ranges::move(source_->waiting(), std::back_inserter(status.report.waiting));
   std::ranges::move(families_->waiting(), std::back_inserter(status.report.waiting));
+  stalls_.report(status.report);
   Quarantine::report(shared_, query, status.report);
   const auto& by_code = shared_.counters.failures_by_code;
   for (std::size_t code = 0; code < by_code.size(); ++code) {

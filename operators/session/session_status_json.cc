@@ -1,3 +1,5 @@
+#include "operators/session/session_stalls.h"
+
 #include <weir/operators/session_status.h>
 #include <weir/runtime/json_text.h>
 
@@ -50,6 +52,12 @@ std::string waiting_json(const WaitingPartition& one) {
                      json_string(one.cause));
 }
 
+std::string stall_json(const std::optional<internal::Stall>& stall) {
+  return stall.has_value() ? fmt::format(R"({{"ageMs":{},"cause":{}}})", ms(stall->age),
+                                         json_string(stall->cause))
+                           : "null";
+}
+
 std::string quarantined_json(const QuarantinedSession& one) {
   return fmt::format(R"({{"topic":{},"partition":{},"session":{},"head":{},"records":{}}})",
                      json_string(one.partition.topic), one.partition.partition.value(),
@@ -97,19 +105,22 @@ std::string signals_json(const SessionSignals& signals) {
 
 std::string session_status_json(const SessionStatus& status) {
   const SessionReport& report = status.report;
+  std::vector<WaitingPartition> waiting = report.waiting;
+  std::erase_if(waiting, internal::is_stall_entry);
   return fmt::format(
       R"({{"group":{},"state":"{}","failure":{},"at":{},"silenceMs":{},"workers":{},)"
       R"("workersBusy":{},"scaleOut":{},"counts":{},"signals":{},"partitions":[{}],"stuck":[{}],)"
       R"("inputs":[{}],"keySessions":{},"leaseExpired":{},"waiting":[{}],)"
-      R"("sessionsQuarantined":{},"quarantined":[{}],"deadLetterTopic":{}}})",
+      R"("sessionsQuarantined":{},"quarantined":[{}],"deadLetterTopic":{},"stall":{}}})",
       json_string(status.group), state_of(status),
       status.failure.empty() ? "null" : json_string(status.failure), report.at, ms(report.silence),
       report.workers, report.workers_busy, report.wants_scale_out, counts_json(status.counts),
       signals_json(report.signals), joined(report.partitions, partition_json),
       joined(report.stuck, record_json), joined(status.inputs, input_json), status.has_key_sessions,
-      report.is_lease_expired, joined(report.waiting, waiting_json), report.sessions_quarantined,
+      report.is_lease_expired, joined(waiting, waiting_json), report.sessions_quarantined,
       joined(report.quarantined, quarantined_json),
-      status.dead_letter_topic.empty() ? "null" : json_string(status.dead_letter_topic));
+      status.dead_letter_topic.empty() ? "null" : json_string(status.dead_letter_topic),
+      stall_json(internal::stall_of(status)));
 }
 
 }  // namespace weir

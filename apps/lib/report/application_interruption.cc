@@ -110,6 +110,38 @@ Finding stalled_application(const ApplicationStatus& status, const WaitingInput&
           waiting.since};
 }
 
+// The longest of the stalls that the instances themselves report.
+std::optional<Finding> reported_stall(const ApplicationStatus& status, Timestamp now) {
+  std::pair<std::int64_t, std::string> longest;
+  for (const AppSnapshot* app : status.snapshots()) {
+    for (const ThreadSnapshot& thread : app->threads) {
+      if (!thread.is_blocked) {  // that has a finding of its own
+        longest = std::max(longest, {thread.stalled_ms, thread.stall});
+      }
+    }
+  }
+  for (const SessionGroup& group : status.sessions) {
+    for (const InstanceStatus& instance : group.instances) {
+      if (instance.is_live) {
+        longest = std::max(longest, {instance.stalled_ms, instance.stall});
+      }
+    }
+  }
+  if (longest.second.empty()) {
+    return std::nullopt;
+  }
+  const std::int64_t age_ms = std::min(longest.first, now);
+  return Finding{
+      Severity::kCritical,
+      "applicationStalled",
+      fmt::format("An instance of application {} has made no progress for {}: {}.", status.id,
+                  duration_words(age_ms), longest.second),
+      "Remove the cause; the instance then continues by itself. Its log has the details.",
+      application_target(status),
+      "",
+      now - age_ms};
+}
+
 }  // namespace
 
 std::optional<Finding> interruption_of(const ApplicationStatus& status, Timestamp now) {
@@ -123,6 +155,9 @@ std::optional<Finding> interruption_of(const ApplicationStatus& status, Timestam
   }
   if (status.lost.has_value()) {
     return timed_out_application(status, *status.lost, now);
+  }
+  if (std::optional<Finding> stall = reported_stall(status, now)) {
+    return stall;
   }
   if (status.waiting.has_value()) {
     return stalled_application(status, *status.waiting, now);

@@ -254,14 +254,15 @@ void note_sessions(const SessionGroup& group, ApplicationStatus& status) {
   }
 }
 
-// A processor's status does not name its member, but has its partitions.
+// A processor's status does not name its member, but has its partitions. During a rebalance, the
+// log may show no partitions for a member that is dead.
 void mark_answering_members(const SessionGroup& group, std::vector<ApplicationInstance>& members) {
+  const auto answers = std::ranges::count_if(group.instances, &InstanceStatus::is_live);
   for (ApplicationInstance& member : members) {
-    member.is_live = std::ranges::any_of(group.instances, [&](const InstanceStatus& one) {
-      return one.is_live && std::ranges::none_of(member.partitions, [&](const auto& partition) {
-               return group.unseen.contains(partition);
-             });
-    });
+    member.is_live = answers >= (member.partitions.empty() ? std::ssize(members) : 1) &&
+                     std::ranges::none_of(member.partitions, [&](const auto& partition) {
+                       return group.unseen.contains(partition);
+                     });
   }
 }
 

@@ -53,6 +53,9 @@ ApplicationStatus without_record_text(ApplicationStatus status) {
       for (TaskSnapshot& task : instance.snapshot->tasks) {
         hide(task.outage);
       }
+      for (ThreadSnapshot& thread : instance.snapshot->threads) {
+        hide(thread.stall);
+      }
     }
   }
   return status;

@@ -55,6 +55,10 @@ Result<InstanceStatus> parse_status(StatusJson parsed, std::string from, bool is
     if (const StatusJson topic = json.value("deadLetterTopic", StatusJson()); !topic.is_null()) {
       status.dead_letter_topic = topic.get<std::string>();
     }
+    if (const StatusJson stall = json.value("stall", StatusJson()); !stall.is_null()) {
+      status.stall = stall.at("cause").get<std::string>();
+      status.stalled_ms = stall.at("ageMs").get<std::int64_t>();
+    }
   } catch (const StatusJson::exception& mismatch) {
     return unexpected_status_format(status.from, mismatch);
   }

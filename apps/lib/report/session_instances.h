@@ -33,6 +33,8 @@ struct InstanceStatus {
   std::map<std::string, std::int32_t> inputs = {};  // partition counts; empty from version 0.2
   bool has_key_sessions = true;
   std::string dead_letter_topic = {};  // empty from version 0.2, or if each input has its own
+  std::string stall = {};              // why it makes no progress; empty if it does
+  std::int64_t stalled_ms = 0;
 
   // Whether it can stand for the present state of its partitions.
   bool is_current() const;

@@ -108,6 +108,9 @@ struct ThreadSnapshot {
   /// Whether the silence exceeds both 10 seconds and twice `poll.ms` while the application runs.
   bool is_blocked = false;
   std::string task = {};  ///< The task that it is processing, if any.
+  /// Why its work has made no progress for 20 seconds or more; empty if there is no such work.
+  std::string stall = {};
+  std::int64_t stalled_ms = 0;  ///< For how long that work has made no progress.
 };
 
 /// A store, with the sizes of the partitions that are active in this instance.
