@@ -177,7 +177,18 @@ void GroupHandler::join(const protocol::JoinGroupRequest& request, Call& call) c
     }
     return join_response(answer);
   };
+  const std::string group = request.group_id;
+  std::optional<std::string> predecessor;
+  if (request.member_id.empty()) {
+    predecessor = processes_.take_predecessor(group, call.frame.client_id);
+  } else if (!request.group_instance_id) {
+    processes_.note(call.session.number, group, call.frame.client_id, request.member_id);
+  }
   groups_->join(join_request(request, call), reply_with<JoinGroupAnswer>(call, respond));
+  // Afterwards, so that the rebalance waits for the new member.
+  if (predecessor.has_value()) {
+    remove_member(group, *predecessor);
+  }
 }
 
 void GroupHandler::sync(const protocol::SyncGroupRequest& request, Call& call) const {
@@ -217,6 +228,9 @@ void GroupHandler::heartbeat(const protocol::HeartbeatRequest& request, Call& ca
   if (call.session.client.is_attached && !who.instance_id) {
     call.session.members.emplace(who.group, who.member_id);
   }
+  if (!who.instance_id) {
+    processes_.note(call.session.number, who.group, call.frame.client_id, who.member_id);
+  }
   const auto respond = [&members = call.session.members, who](ErrorCode code) {
     if (!who.instance_id && code == code_of(GroupError::kUnknownMemberId)) {
       members.erase({who.group, who.member_id});
@@ -232,6 +246,7 @@ void GroupHandler::leave(const protocol::LeaveGroupRequest& request, Call& call)
     call.responder.send(LeaveGroupResponse{.error_code = error::kGroupAuthorizationFailed});
     return;
   }
+  processes_.forget(call.session.number);
   const bool is_single = call.version < 3;
   std::vector<LeavingMember> members;
   if (is_single) {
@@ -260,11 +275,16 @@ void GroupHandler::leave(const protocol::LeaveGroupRequest& request, Call& call)
                  reply_with<std::vector<GroupError>>(call, respond));
 }
 
+// If this fails, the member's session times out.
+void GroupHandler::remove_member(const std::string& group, const std::string& member_id) const {
+  groups_->leave(group, {{member_id, std::nullopt}},
+                 [](ErrorCode /*code*/, const std::vector<GroupError>& /*answers*/) {});
+}
+
 void GroupHandler::remove_members(const Session& session) const {
+  processes_.disconnect(session.number);
   for (const auto& [group, member_id] : session.members) {
-    // If this fails, the member's session times out.
-    groups_->leave(group, {{member_id, std::nullopt}},
-                   [](ErrorCode /*code*/, const std::vector<GroupError>& /*answers*/) {});
+    remove_member(group, member_id);
   }
 }
 

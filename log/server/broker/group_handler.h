@@ -3,6 +3,7 @@
 #include "log/coordinator/api/group_api.h"
 #include "log/coordinator/group/share_group_service.h"
 #include "log/server/broker/call.h"
+#include "log/server/broker/process_members.h"
 
 namespace weir::log::broker {
 
@@ -22,12 +23,16 @@ class GroupHandler {
   void list(const protocol::ListGroupsRequest& request, Call& call) const;
   void remove(const protocol::DeleteGroupsRequest& request, Call& call) const;
 
-  // Removes the members of an attached client whose connection has closed.
+  // Removes the members of an attached client whose connection has closed. Those of another client
+  // stay until they time out, or until their process restarts.
   void remove_members(const Session& session) const;
 
  private:
+  void remove_member(const std::string& group, const std::string& member_id) const;
+
   const std::shared_ptr<GroupApi> groups_;
   const ShareGroupService shares_;
+  mutable ProcessMembers processes_;
 };
 
 }  // namespace weir::log::broker
