@@ -1,11 +1,13 @@
 #include "apps/lib/report/application_health.h"
 
+#include "apps/lib/report/application_members.h"
 #include "apps/lib/report/application_waiting.h"
 #include "apps/lib/report/bounded_backend.h"
 #include "apps/lib/report/recorded_snapshot.h"
 
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
+#include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/internal/lock_probe.h>
 
 #include <fmt/core.h>
@@ -63,6 +65,14 @@ internal::ApplicationRuns saved_runs(const SessionGroup& group, const LocalRun& 
   return runs;
 }
 
+// Whether the operator has said that the member can be asked at the address that it has recorded.
+bool has_given_address(const ApplicationSources& sources, const ApplicationInstance& member) {
+  return std::ranges::any_of(sources.addresses, [&](const std::string& given) {
+    const Result<HttpEndpointOptions> parsed = HttpEndpointOptions::parse(given);
+    return parsed.ok() && member_address(given, parsed->host) == member.recorded_address;
+  });
+}
+
 void find_silence(const ApplicationSources& sources, const LocalRun& local, bool has_run,
                   ApplicationInstance& member) {
   const std::optional<ApplicationWatch::Answer> answer =
@@ -75,6 +85,8 @@ void find_silence(const ApplicationSources& sources, const LocalRun& local, bool
     address = local.address;
   } else if (answer && (has_run || system_clock().now() - answer->at >= kSilentMemberAfterMs)) {
     address = answer->address;
+  } else if (has_run && has_given_address(sources, member)) {
+    address = member.recorded_address;
   }
   const bool has_ended = is_here && local.is_locked == false && (has_run || !address.empty());
   if (!address.empty()) {
@@ -169,6 +181,7 @@ Status assess_application(const ApplicationSources& sources, const ApplicationCa
       status.is_sessions ? saved_runs(status.sessions.front(), local) : entry.runs;
   const auto is_suspect = [&](const ApplicationInstance& member) {
     return !member.is_live && ((member.id == local.instance && local.is_locked == false) ||
+                               has_given_address(sources, member) ||
                                sources.watch->last_answer(member.member_ids).has_value());
   };
   const bool is_absent = members.empty() && !status.is_live;

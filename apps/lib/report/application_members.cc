@@ -90,13 +90,14 @@ Result<std::vector<ApplicationInstance>> group_instances(Admin& admin,
       const InstanceInfo named = instance_of_member(application_id, member);
       auto instance = std::ranges::find(instances, named.id, &ApplicationInstance::id);
       if (instance == instances.end()) {
-        const std::string announced = announced_server(runs, named.id);
+        const std::optional<std::string> recorded =
+            member_address(announced_server(runs, named.id), member.host);
         instance = instances.insert(
             instance,
             {.id = named.id,
              .server = named.server,
-             .address = member_address(announced, member.host)
-                            .value_or(member_address(named.server, member.host).value_or(""))});
+             .address = recorded.value_or(member_address(named.server, member.host).value_or("")),
+             .recorded_address = recorded.value_or("")});
       }
       instance->partitions.insert(member.partitions.begin(), member.partitions.end());
       instance->member_ids.insert(fmt::format("{}/{}", group, member.member_id));

@@ -35,6 +35,7 @@ struct ApplicationInstance {
   std::string silence = {};
   std::optional<Timestamp> answered_at = {};  // before its silence
   std::string holder = {};                    // its process, if a silent one still exists
+  std::string recorded_address = {};          // of its status pages, whether or not they answer
 
   bool is_local() const { return app != nullptr || processor != nullptr; }
 };

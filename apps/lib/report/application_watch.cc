@@ -4,6 +4,9 @@
 
 #include <fmt/core.h>
 
+#include <cerrno>
+#include <system_error>
+
 namespace weir::report {
 namespace {
 
@@ -18,9 +21,15 @@ void clear_if_full(Map& entries, std::size_t size_max) {
   }
 }
 
+// http_get() gives a refused connection the code of a timeout, so that handlers retry it.
+bool is_refused_connection(const Error& error) {
+  return error.message().find(std::system_category().message(ECONNREFUSED)) != std::string::npos;
+}
+
 Result<bool> does_time_out(const std::string& address) {
   const Result<HttpAnswer> answer = http_get(address, "/", kInstanceTimeout);
-  return !answer.ok() && answer.error().code() == Errc::kTimedOut;
+  return !answer.ok() && answer.error().code() == Errc::kTimedOut &&
+         !is_refused_connection(answer.error());
 }
 
 bool has_probe_ended(const std::shared_future<Result<bool>>& probe, Duration wait) {
@@ -55,10 +64,17 @@ Status ApplicationWatch::check_address(const std::string& address) {
   return {};
 }
 
-void ApplicationWatch::skip_address(const std::string& address) {
+Error ApplicationWatch::note_failure(const std::string& address, Error error) {
+  if (error.code() != Errc::kTimedOut) {
+    return error;
+  }
+  if (is_refused_connection(error)) {
+    return {Errc::kIo, error.message()};
+  }
   const MutexLock lock(mutex_);
   clear_if_full(skipped_, kEntriesMax);
   skipped_.try_emplace(address);
+  return error;
 }
 
 bool ApplicationWatch::has_timed_out(const std::string& address) {

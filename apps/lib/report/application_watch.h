@@ -24,13 +24,13 @@ inline constexpr Duration kInstanceTimeout = std::chrono::seconds(2);
 class ApplicationWatch {
  public:
   // Calls `query`, which sends a request to `address`. After a timeout it fails without the call,
-  // and probes the address in the background until it answers or refuses.
+  // and probes the address in the background until it answers or refuses. A refusal is kIo.
   template <class Query>
   auto ask(const std::string& address, const Query& query) -> decltype(query()) {
     WEIR_TRY(check_address(address));
     auto answer = query();
-    if (!answer.ok() && answer.error().code() == Errc::kTimedOut) {
-      skip_address(address);
+    if (!answer.ok()) {
+      return note_failure(address, std::move(answer).error());
     }
     return answer;
   }
@@ -61,7 +61,7 @@ class ApplicationWatch {
   };
 
   Status check_address(const std::string& address);
-  void skip_address(const std::string& address);
+  Error note_failure(const std::string& address, Error error);
 
   Mutex mutex_;
   // With the probe that is running, if any. Its value is whether it has timed out too.
