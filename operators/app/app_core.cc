@@ -6,6 +6,7 @@
 #include "operators/app/plan_warnings.h"
 #include "operators/commit/expired_offsets.h"
 #include "operators/commit/guarantee.h"
+#include "operators/instances/idle_pause.h"
 #include "operators/upgrade/input_repartition.h"
 
 #include <weir/runtime/assert.h>
@@ -23,6 +24,8 @@ namespace weir::internal {
 namespace {
 
 constexpr Duration kTopicCheckInterval = std::chrono::milliseconds(100);
+// No cache answers for a remote topic that grows in order. A growth takes longer than this.
+constexpr Duration kOrderedGrowthCheckInterval = std::chrono::milliseconds(500);
 
 // `inputs`: the families of the task's source topics.
 TaskSpec task_spec(TaskId id, const std::map<std::string, std::int32_t>& inputs) {
@@ -191,6 +194,7 @@ bool AppCore::settle_state() {
   const bool changed = next != state_;
   summary_.rebalances += changed && next == AppState::kRebalancing ? 1 : 0;
   state_ = next;
+  note_activity();
   changed_.notify_all();
   return changed;
 }
@@ -213,6 +217,7 @@ void AppCore::publish_commit(const std::vector<std::pair<TopicPartition, Offset>
   const MutexLock lock(mutex_);
   for (const auto& [partition, offset] : offsets) {
     committed_[partition][slot] = offset;
+    note_activity();
   }
 }
 
@@ -222,7 +227,10 @@ void AppCore::advance_commits(std::span<const PartitionOffset> offsets, std::siz
     if (const auto found = readers_.find(partition.topic);
         found != readers_.end() && found->second.contains(slot)) {
       Offset& known = committed_[partition][slot];
-      known = std::max(known, committed.offset);
+      if (committed.offset > known) {
+        known = committed.offset;
+        note_activity();
+      }
     }
   }
 }
@@ -401,8 +409,39 @@ void AppCore::supervise() {
   supervising_ = false;
 }
 
-bool AppCore::has_outdated_plan() {
+bool AppCore::may_skip_check(MonotonicTime checked_at, Duration pause_max) const {
+  return backend_.is_shared() && !options_.manual_stepping && state() == AppState::kRunning &&
+         !end_of_input_.is_draining() &&
+         now() <
+             after_idle_pause(active_at_.load(std::memory_order_relaxed), checked_at, pause_max);
+}
+
+// Tasks that use time do not rely on this: they ask before they process a record, unless their time
+// advances without one.
+void AppCore::look_for_growth() {
+  bool grows_in_order = false;
+  bool is_urgent = !backend_.is_shared() || options_.manual_stepping ||
+                   options_.idle_advance_ms > 0 || end_of_input_.is_draining();
+  for (const auto& [name, slots] : readers_) {
+    if (const std::optional<InputGrowth::Topic> topic = growth_.find(name)) {
+      grows_in_order = grows_in_order || topic->grows_in_order;
+      is_urgent = is_urgent || topic->expected_from != INT32_MAX;
+    }
+  }
+  if (!is_urgent && ((grows_in_order && now() < growth_checked_at_ + kOrderedGrowthCheckInterval) ||
+                     may_skip_check(growth_checked_at_, kIdleGrowthPauseMax))) {
+    return;
+  }
+  growth_checked_at_ = now();
+  const std::uint64_t version = growth_.version();
   growth_.refresh_all().ignore("the log is asked again after the interval");
+  if (growth_.version() != version) {
+    note_activity();
+  }
+}
+
+bool AppCore::has_outdated_plan() {
+  look_for_growth();
   if (growth_.needs_plan()) {
     return true;
   }

@@ -152,6 +152,10 @@ class AppCore {
   // assignment once all threads let go. Called by each thread between its steps; one at a time does
   // the work.
   void supervise();
+  // Something has happened that others may follow: a commit, a rebalance or a growth.
+  void note_activity() { active_at_.store(now(), std::memory_order_relaxed); }
+  // Whether the instance has been idle for so long that a check of a remote log can be left out.
+  bool may_skip_check(MonotonicTime checked_at, Duration pause_max) const;
   // A source said that the topic is not there any more.
   void topic_gone(const std::string& topic);
   // The topic has this id now: if its tasks read another one, that one is gone.
@@ -200,6 +204,7 @@ class AppCore {
   Status rebalance();
   Result<std::vector<TaskSpec>> task_specs(const TopicPlan& topics, const KnownTopics& known);
   void assign(const TopicPlan& topics, const KnownTopics& known, const std::vector<TaskSpec>& all);
+  void look_for_growth();
   bool has_outdated_plan();
   TopicPartition lead_of(const TopicPartition& input) const;
   std::optional<Offset> least(const TopicPartition& partition,
@@ -237,7 +242,10 @@ class AppCore {
   std::deque<SampleBoard> sample_boards_;
   InputEnds input_ends_{environment_.clock, std::chrono::seconds(options_.manual_stepping ? 0 : 1)};
 
+  std::atomic<MonotonicTime> active_at_{now()};
+
   // Only of the thread that supervises.
+  MonotonicTime growth_checked_at_{};
   std::unique_ptr<InternalTopicManager> topics_;
   bool are_times_checked_ = false;
   MonotonicTime next_families_record_{};

@@ -13,6 +13,8 @@ namespace weir::internal {
 namespace {
 
 constexpr Duration kPeerRefreshInterval = std::chrono::milliseconds(500);
+// Stream threads tell of each rebalance, so only the commits of others are noticed this late.
+constexpr Duration kPeerIdlePauseMax = std::chrono::seconds(10);
 constexpr Duration kWatcherPollInterval = std::chrono::milliseconds(100);
 
 // The inputs of a store have equally many partitions, so the first by name is the lead topic.
@@ -81,11 +83,14 @@ void PeerWatcher::step(Duration timeout) {
 }
 
 Status PeerWatcher::run(Duration timeout) {
-  if (core_.input_ends().is_due()) {
+  if (core_.input_ends().is_due() && !core_.may_skip_check(ends_read_at_, kPeerIdlePauseMax)) {
+    ends_read_at_ = core_.now();
     core_.input_ends().refresh(core_.backend().admin(), sampled_inputs(core_));
   }
-  if (core_.peers().has_groups() && core_.now() >= next_refresh_) {
-    next_refresh_ = core_.now() + kPeerRefreshInterval;
+  if (core_.peers().has_groups() && core_.now() >= next_refresh_ &&
+      !core_.may_skip_check(refreshed_at_, kPeerIdlePauseMax)) {
+    refreshed_at_ = core_.now();
+    next_refresh_ = refreshed_at_ + kPeerRefreshInterval;
     const Result<std::set<std::string>> instances = refresh();
     recorder_.observe(instances.ok() ? std::optional(*instances) : std::nullopt);
     WEIR_TRY(instances.status());
@@ -111,6 +116,9 @@ Result<std::set<std::string>> PeerWatcher::refresh() {
       instances.insert(member.instance.id);
     }
     if (!view.is_stable) {
+      if (!view.members.empty()) {
+        core_.note_activity();
+      }
       continue;
     }
     for (const RecordedState& state : core_.states()) {

@@ -41,6 +41,8 @@ class PeerWatcher final : public Runner {
   std::set<std::string> members_;  // of the last stable group
   std::map<StorePool::Id, MonotonicTime> moved_at_;
   MonotonicTime next_refresh_{};
+  MonotonicTime refreshed_at_{};
+  MonotonicTime ends_read_at_{};
   bool is_stopped_ = false;
 };
 

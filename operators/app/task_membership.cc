@@ -31,6 +31,7 @@ void TaskMembership::set_candidates(std::vector<TaskSpec> candidates) {
 }
 
 void TaskMembership::unsettle() {
+  core_.note_activity();
   is_settled_ = false;
   next_check_ = core_.now();
   next_notice_ = next_check_ + kWaitNoticeInterval;

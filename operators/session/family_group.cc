@@ -1,6 +1,7 @@
 #include "operators/session/family_group.h"
 
 #include "operators/commit/log_scan.h"
+#include "operators/instances/idle_pause.h"
 
 #include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
@@ -86,7 +87,7 @@ Status FamilyGroup::poll() {
     return {};
   }
   // Without a confirmed membership the log may be unreachable, and a request would block.
-  if (clock_.monotonic() >= next_review_ && group_->assured_time() > Duration::zero()) {
+  if (is_review_due() && group_->assured_time() > Duration::zero()) {
     if (const std::vector<TopicPartition> added = review(); !added.empty()) {
       listener_->on_assigned(added);
     }
@@ -97,6 +98,13 @@ Status FamilyGroup::poll() {
   return subscribe();
 }
 
+bool FamilyGroup::is_review_due() const {
+  const MonotonicTime now = clock_.monotonic();
+  return now >= next_review_ &&
+         (!options_.rests_when_idle || !obstacle_.empty() || holds_partitions() ||
+          now >= after_idle_pause(active_at_, reviewed_at_, kIdleGrowthPauseMax));
+}
+
 void FamilyGroup::keep_failure(const Status& status) {
   if (!status.ok() && !is_retriable(status.error().code()) && failure_.ok()) {
     failure_ = status;
@@ -104,6 +112,7 @@ void FamilyGroup::keep_failure(const Status& status) {
 }
 
 void FamilyGroup::on_assigned(std::span<const TopicPartition> partitions) {
+  active_at_ = clock_.monotonic();
   assigned_.insert(partitions.begin(), partitions.end());
   listener_->on_assigned(review());
 }
@@ -157,6 +166,7 @@ std::vector<TopicPartition> FamilyGroup::review() {
   }
   const MonotonicTime now = clock_.monotonic();
   const Duration interval = holds_partitions() ? kHeldReviewInterval : kFamilyReviewInterval;
+  reviewed_at_ = now;
   next_review_ = now + (obstacle_.empty() ? interval : kFamilyRetryInterval);
   publish_waits();
   if (obstacle_.empty()) {

@@ -15,6 +15,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
@@ -64,6 +65,8 @@ class FamilyGroup final : public Group, GroupListener {
     Refit refit;
     bool is_stateless = false;
     bool read_committed = false;
+    // Whether it looks for new partitions less often while no record is handled.
+    bool rests_when_idle = false;
   };
 
   FamilyGroup(std::unique_ptr<Group> group, Backend& log, const Clock& clock, Options options)
@@ -74,6 +77,13 @@ class FamilyGroup final : public Group, GroupListener {
   const FamilyLayout& layout(const std::string& topic) const { return inputs_.at(topic).layout; }
   TopicPartition lead_of(const TopicPartition& partition) const {
     return {partition.topic, layout(partition.topic).lead_of(partition.partition)};
+  }
+
+  // `count` is any number that each handled record changes.
+  void note_handled(std::uint64_t count) {
+    if (std::exchange(handled_, count) != count) {
+      active_at_ = clock_.monotonic();
+    }
   }
 
   // As those of GroupGate, for all inputs.
@@ -123,6 +133,7 @@ class FamilyGroup final : public Group, GroupListener {
   std::vector<TopicPartition> stop_families(std::span<const TopicPartition> assigned);
   // The assigned partitions of `topic`.
   std::vector<TopicPartition> assigned_of(const std::string& topic) const;
+  bool is_review_due() const;
   // Looks at the topics, and returns the partitions that the listener has yet to be told of.
   std::vector<TopicPartition> review();
   Status follow_partition_count(Input& input);
@@ -146,6 +157,9 @@ class FamilyGroup final : public Group, GroupListener {
   std::map<TopicPartition, std::vector<TopicPartition>> running_;
   std::vector<std::string> subscription_;
   std::int32_t balanced_generation_ = -1;
+  std::uint64_t handled_ = 0;
+  MonotonicTime active_at_{};  // the last record or assignment
+  MonotonicTime reviewed_at_{};
   MonotonicTime next_review_{};
   MonotonicTime next_renewal_{};
   std::optional<MonotonicTime> next_notice_;  // while assigned families cannot start

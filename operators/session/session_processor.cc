@@ -84,6 +84,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   Status start();
   Status run_once(Duration timeout) override {
     find_awaited_commits();
+    families_->note_handled(shared_.counters.attempts);
     if (families_->holds_partitions()) {
       timeout = std::min(timeout, FamilyGroup::kHeldReviewInterval);
     }
@@ -217,11 +218,14 @@ Result<std::unique_ptr<Group>> SessionProcessorImpl::make_member(
   };
   auto group = std::make_unique<FamilyGroup>(
       std::move(member), backend_, shared_.clock,
-      FamilyGroup::Options{.group = options().group,
-                           .replication_factor = options().replication_factor,
-                           .refit = refit,
-                           .is_stateless = !has_store(options()) && shared_.host.families == 0,
-                           .read_committed = reads_committed()});
+      FamilyGroup::Options{
+          .group = options().group,
+          .replication_factor = options().replication_factor,
+          .refit = refit,
+          .is_stateless = !has_store(options()) && shared_.host.families == 0,
+          .read_committed = reads_committed(),
+          // Lanes that stamp their output must know a child before its records.
+          .rests_when_idle = backend_.is_shared() && shared_.host.stamps == nullptr});
   families_ = group.get();
   for (const auto& [topic, families] : inputs) {
     families_->add_input(topic, families);
