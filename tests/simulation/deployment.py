@@ -15,9 +15,9 @@ PROGRESS_SECONDS_MAX = 120
 
 
 class Deployment:
-    def __init__(self, plan: Plan, failures: list[Failure]) -> None:
+    def __init__(self, plan: Plan, failures: list[Failure], port: int = 9090) -> None:
         self.plan, self.failures = plan, failures
-        self.servers = Servers(plan)
+        self.servers = Servers(plan, port)
         self.workloads = {name: WORKLOADS[name](plan, self.servers) for name in plan.workloads}
         self.services = {
             service.name: service

@@ -83,6 +83,11 @@ def run(deployment: Deployment) -> None:
         workload.feed(1)
     deployment.pause_traffic()
     deployment.await_progress()
+    stop_and_judge(deployment)
+
+
+def stop_and_judge(deployment: Deployment) -> None:
+    workloads = deployment.workloads.values()
     await_clean_status(deployment)
     note("everything stops")
     deployment.has_no_commands.acquire()

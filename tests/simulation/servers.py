@@ -16,11 +16,13 @@ COMMAND_SECONDS_MAX = 300
 
 
 class Servers:
-    def __init__(self, plan: Plan) -> None:
+    def __init__(self, plan: Plan, port: int) -> None:
+        """Node N serves clients at `port` + N, and the other nodes 100 above that."""
+        self.port = port
         numbers = range(1, NODES[plan.log] + 1)
-        self.voters = ",".join(f"{number}@127.0.0.1:{9190 + number}" for number in numbers)
+        self.voters = ",".join(f"{number}@127.0.0.1:{port + 100 + number}" for number in numbers)
         self.nodes = [self.node(number, plan.log == "cluster") for number in numbers]
-        self.location = ",".join(f"127.0.0.1:{9090 + number}" for number in numbers) or str(Path("data").resolve())
+        self.location = ",".join(f"127.0.0.1:{port + number}" for number in numbers) or str(Path("data").resolve())
         self.options = ["--bootstrap-server" if self.nodes else "--data", self.location]
         Path("server.properties").write_text(
             "".join(f"{name}={value}\n" for name, value in plan.settings.get("server", {}).items()), encoding="utf-8"
@@ -39,7 +41,7 @@ class Servers:
                 "--data",
                 folder,
                 "--listen",
-                f"127.0.0.1:{9090 + number}",
+                f"127.0.0.1:{self.port + number}",
                 *cluster,
             ],
             folder,

@@ -35,7 +35,8 @@ class Workload:
         self.inputs = {f"{self.name}.in": 4}  # with their partition counts
         self.outputs: dict[str, int] = {}
         self.misplaced: dict[str, set[str]] = {}  # the keys of each topic that may be out of order
-        self.instances = [self.instance(f"{self.name}-{number + 1}") for number in range(INSTANCES[self.name])]
+        count = INSTANCES.get(self.name, 2)
+        self.instances = [self.instance(f"{self.name}-{number + 1}") for number in range(count)]
 
     def instance(self, name: str) -> Service:
         settings = {"state.dir": name, **self.settings} | (

@@ -1,6 +1,7 @@
 // The generated pipelines of a simulated deployment, their oracle and its producers.
 //
 //   simulation_program pipeline NUMBER [OPTION]...       with the options of run_main()
+//   simulation_program counts NAME [OPTION]...           counts the keys of NAME.in, without end
 //   simulation_program describe NUMBER
 //   simulation_program judge NUMBER <RESULTS
 //   simulation_program feed LOG CLIENT [SETTING=VALUE]... <LINES
@@ -10,12 +11,27 @@
 
 #include <weir/main.h>
 
+#include <chrono>
 #include <iostream>
 #include <string>
+#include <tuple>
 #include <vector>
 
 namespace weir::test::simulation {
 namespace {
+
+// With a repartition topic, a store and windows that expire.
+Topology counts_of(const std::string& name) {
+  StreamBuilder builder;
+  const auto keys =
+      builder.from(Topic<std::string, std::string>::named(name + ".in"))
+          .group_by([](const std::string& key, const std::string&) { return "r" + key; });
+  keys.count({"totals"}).to_stream().to(Topic<std::string, std::int64_t>::named(name + ".out"));
+  std::ignore = keys.windowed_by(TimeWindows::tumbling(std::chrono::seconds(10),
+                                                       Grace{std::chrono::minutes(2)}))
+                    .count({"recent"});
+  return std::move(builder).build();
+}
 
 int run(int argc, char** argv) {
   const std::vector<std::string> arguments(argv, argv + argc);
@@ -29,6 +45,11 @@ int run(int argc, char** argv) {
     const Status done = feed(arguments.at(2), arguments.at(3), settings, std::cin);
     std::cerr << (done.ok() ? "" : done.error().to_string() + "\n");
     return done.ok() ? 0 : 1;
+  }
+  if (command == "counts") {
+    argv[2] = argv[0];
+    return run_main(argc - 2, argv + 2, counts_of(arguments.at(2)),
+                    {.application_id = arguments.at(2)});
   }
   const event_time::Scenario scenario = pipeline_of(std::stoull(arguments.at(2)));
   if (command == "pipeline") {
