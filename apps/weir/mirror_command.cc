@@ -22,6 +22,8 @@ namespace {
 
 constexpr Duration kMirrorWait = std::chrono::milliseconds(100);
 constexpr Duration kMirrorRefreshInterval = std::chrono::seconds(2);
+constexpr Duration kIdleMirrorRefreshInterval =
+    std::chrono::seconds(10);  // after that long without records
 // A follower exits with the error when a topic has failed for this long.
 constexpr Duration kMirrorRetryMax = std::chrono::minutes(15);
 
@@ -80,6 +82,7 @@ class MirrorRun {
     std::int64_t total_records = 0;
     bool is_complete = false;
     MonotonicTime refresh_at{};  // also when a failed mirror is reopened
+    MonotonicTime copied_at = system_clock().monotonic();
     std::optional<MonotonicTime> failing_since;
   };
 
@@ -184,9 +187,10 @@ class MirrorRun {
     if (stop_ || (!copy.mirror && !is_due)) {
       return {};
     }
+    const bool is_idle = now - copy.copied_at >= kIdleMirrorRefreshInterval;
     Status stepped;
     if (copy.mirror && is_due) {
-      copy.refresh_at = now + kMirrorRefreshInterval;
+      copy.refresh_at = now + (is_idle ? kIdleMirrorRefreshInterval : kMirrorRefreshInterval);
       stepped = copy.mirror->refresh();
     }
     const std::uint64_t before = copy.records;
@@ -197,6 +201,10 @@ class MirrorRun {
       return Error(Errc::kTimedOut, stepped.error().message());
     }
     WEIR_TRY(std::move(stepped));
+    if (copy.records > before) {
+      copy.copied_at = now;
+      copy.refresh_at = is_idle ? now : copy.refresh_at;
+    }
     if (copy.is_complete || copy.records > before) {
       copy.failing_since.reset();
     }

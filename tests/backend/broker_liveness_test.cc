@@ -41,6 +41,14 @@ TEST_F(BrokerLivenessTest, AsksOnlyWhileABrokerIsSilentAndNotThatBroker) {
   EXPECT_TRUE(alone.witnesses(c_is_silent_).empty());
 }
 
+TEST_F(BrokerLivenessTest, SuspectsNoBrokerThatOwesNoResponse) {
+  Connections idle = {{1, "a:1", seconds(60), seconds(4), {}, false},
+                      {2, "c:1", seconds(60), seconds(4), {}, false}};
+  EXPECT_TRUE(liveness_.witnesses(idle).empty());
+  idle.back().is_awaited = true;
+  EXPECT_EQ(liveness_.witnesses(idle), without_c_);
+}
+
 TEST_F(BrokerLivenessTest, KeepsASilentBrokerThatIsListed) {
   EXPECT_EQ(closed(all_, {{1, "c:1", minutes(10), minutes(5), minutes(5)}}), Descriptors{});
   EXPECT_FALSE(liveness_.is_gone(now_, "c:1"));

@@ -1,10 +1,12 @@
 """Seeds and reduced scenarios of whole deployments, and the simulator's own parts."""
 
 import dataclasses
+import json
 import os
 import random
 import subprocess
 import sys
+import tempfile
 import unittest
 from collections.abc import Iterable, Iterator
 from unittest import mock
@@ -25,6 +27,7 @@ def in_virtual_time(source: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         [BIN / "virtual_time", "1", sys.executable, "-B", "-c", source],
         cwd=HERE,
+        env=os.environ | {"WEIR_BIN_DIR": str(BIN), "WEIR_TEST_DATA": "", "PYTHONPATH": str(HERE.parent / "apps")},
         capture_output=True,
         text=True,
         check=False,
@@ -82,6 +85,17 @@ class Scenarios(Case):
         for path in sorted(HERE.glob("scenarios/*.json")):
             with self.subTest(path.stem):
                 self.assert_pass(schedules(f"scenarios/{path.name}", 20 if FULL else 1))
+
+
+class Idle(unittest.TestCase):
+    def test_an_idle_deployment_sends_few_requests(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            done = in_virtual_time(f"import soak; soak.print_idle_requests({folder!r})")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        requests = json.loads(done.stdout)
+        self.assertGreater(requests["Heartbeat"], 1)  # so the counts are real
+        self.assertLessEqual(requests["Fetch"], 8, requests)
+        self.assertLessEqual(sum(requests.values()), 140, requests)
 
 
 class Tools(unittest.TestCase):

@@ -20,7 +20,7 @@ int BrokerConnections::connect(int descriptor, const sockaddr* address, socklen_
   if (::connect(descriptor, address, size) != 0 && errno != EINPROGRESS) {
     return errno;
   }
-  connections_[descriptor] = {std::move(broker), now};
+  connections_[descriptor] = {std::move(broker), now, now};
   return 0;
 }
 
@@ -30,6 +30,25 @@ int BrokerConnections::close(int descriptor) {
     connections_.erase(descriptor);
   }
   return ::close(descriptor) == 0 ? 0 : errno;
+}
+
+void BrokerConnections::note_request(int descriptor, Duration wait) {
+  const MonotonicTime due = system_clock().monotonic() + wait;
+  const MutexLock lock(mutex_);
+  if (const auto found = connections_.find(descriptor); found != connections_.end()) {
+    ++found->second.requests;
+    found->second.response_due = std::min(found->second.response_due, due);
+  }
+}
+
+void BrokerConnections::note_response(int descriptor) {
+  const MutexLock lock(mutex_);
+  if (const auto found = connections_.find(descriptor); found != connections_.end()) {
+    Connection& connection = found->second;
+    connection.requests = std::max(connection.requests - 1, 0);
+    connection.response_due =
+        connection.requests == 0 ? MonotonicTime::max() : MonotonicTime::min();
+  }
 }
 
 std::vector<ConnectionActivity> BrokerConnections::activity() const {
@@ -45,8 +64,8 @@ std::vector<ConnectionActivity> BrokerConnections::activity() const {
     const Duration received = std::chrono::milliseconds(info.tcpi_last_data_recv);
     const Duration sent = std::chrono::milliseconds(info.tcpi_last_data_sent);
     const Duration silence = info.tcpi_state == TCP_SYN_SENT ? age : std::min(age, received);
-    all.push_back(
-        {descriptor, connection.broker, age, silence, sent < silence ? sent : Duration::zero()});
+    all.push_back({descriptor, connection.broker, age, silence,
+                   sent < silence ? sent : Duration::zero(), now >= connection.response_due});
   }
   return all;
 }

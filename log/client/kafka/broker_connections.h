@@ -23,6 +23,10 @@ class BrokerConnections {
   int connect(int descriptor, const sockaddr* address, socklen_t size, std::string broker);
   int close(int descriptor);
 
+  // The broker may hold the request for `wait` without becoming a suspect.
+  void note_request(int descriptor, Duration wait);
+  void note_response(int descriptor);
+
   // The address of a broker that has accepted a connection which is still open.
   std::optional<std::string> any_established() const;
   // The brokers of the latest call of learn().
@@ -39,6 +43,8 @@ class BrokerConnections {
   struct Connection {
     std::string broker;
     MonotonicTime opened_at{};
+    MonotonicTime response_due{};  // max(): none is awaited
+    int requests = 0;              // without a response
   };
 
   std::vector<ConnectionActivity> activity() const WEIR_REQUIRES(mutex_);

@@ -38,7 +38,12 @@ bool BrokerLiveness::has_gone_broker() const {
 }
 
 BrokerAddresses BrokerLiveness::witnesses(std::span<const ConnectionActivity> connections) const {
-  const BrokerAddresses silent = silent_brokers(connections);
+  BrokerAddresses silent = silent_brokers(connections);
+  std::erase_if(silent, [connections](const std::string& broker) {
+    return std::ranges::none_of(connections, [&broker](const ConnectionActivity& connection) {
+      return connection.is_awaited && connection.broker == broker;
+    });
+  });
   if (brokers_.size() < 2 || (silent.empty() && !has_gone_broker())) {
     return {};
   }

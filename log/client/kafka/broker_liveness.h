@@ -18,8 +18,9 @@ struct ConnectionActivity {
   int descriptor = -1;
   std::string broker;
   Duration age{};
-  Duration silence{};     // since data last arrived; at most `age`
-  Duration unanswered{};  // since data was last sent; zero if data has arrived since
+  Duration silence{};      // since data last arrived; at most `age`
+  Duration unanswered{};   // since data was last sent; zero if data has arrived since
+  bool is_awaited = true;  // it owes a response, other than that of a long fetch
 };
 
 // Decides which brokers are gone although their connections are open, as with a hung process or a
@@ -33,7 +34,7 @@ class BrokerLiveness {
  public:
   // Adds the brokers of any metadata response, which may be outdated.
   void learn(const BrokerAddresses& listed);
-  // The brokers to ask for current metadata. Empty if there is no reason to ask.
+  // The brokers to ask for current metadata. Empty unless one is gone, or silent and awaited.
   BrokerAddresses witnesses(std::span<const ConnectionActivity> connections) const;
   // Takes current metadata and returns the connections to close.
   std::vector<ConnectionActivity> judge(MonotonicTime now, const BrokerAddresses& listed,

@@ -16,8 +16,8 @@ BrokerWatcher::BrokerWatcher(std::shared_ptr<ClientContext> context)
       if (const BrokerAddresses witnesses = context_->connections().witnesses();
           !witnesses.empty()) {
         ask(witnesses).ignore("without metadata no broker counts as gone");
-      } else if (client_) {
-        client_->serve();
+      } else {
+        client_.reset();
       }
     }
   });

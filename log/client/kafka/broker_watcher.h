@@ -6,7 +6,7 @@
 
 namespace weir::log::kafka {
 
-// While a broker is silent, asks another one twice a second which brokers the cluster has, and
+// While an awaited broker is silent, asks another one twice a second which brokers the cluster has, and
 // passes the response to the context's BrokerConnections. It never asks a cluster of one broker.
 // Threading: runs on a thread of its own. The destructor waits for a request that is in progress.
 class BrokerWatcher {
@@ -22,7 +22,7 @@ class BrokerWatcher {
   Status ask(const BrokerAddresses& witnesses);
 
   const std::shared_ptr<ClientContext> context_;
-  std::unique_ptr<Client> client_;  // created at the first request
+  std::unique_ptr<Client> client_;  // only while there is a reason to ask
   Duration timeout_;
   Mutex mutex_;
   CondVar stop_signal_;

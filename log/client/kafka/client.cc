@@ -6,12 +6,24 @@
 
 #include <weir/runtime/logger.h>
 
+#include <cstdlib>
+#include <sys/prctl.h>
+
 namespace weir::log::kafka {
 namespace {
 
+constexpr std::int16_t kFetchApiKey = 1;
+constexpr std::int16_t kMetadataApiKey = 3;
 constexpr std::int16_t kFindCoordinatorKey = 10;
 constexpr std::int16_t kJoinGroupKey = 11;
 constexpr std::int16_t kTxnOffsetCommitKey = 28;
+
+// librdkafka's main thread rounds its sleep down to milliseconds, and spins for the rest before each
+// timer, which is most of the CPU time of an idle client. With this slack it oversleeps instead.
+constexpr int kMainTimerSlackNanos = 2'000'000;
+
+// Each broker has a thread, and librdkafka does not name the connection of a response.
+thread_local int t_broker_socket = -1;
 
 Properties merged_properties(ClientContext& context, const ClientSpec& spec) {
   const ClientConfig& config = context.config();
@@ -119,6 +131,11 @@ std::string ClientContext::bootstrap_servers() {
   return substitutes.empty() ? servers : substitutes + "," + servers;
 }
 
+std::string ClientContext::known_servers() {
+  const std::string listed = server_list(connections_.listed());
+  return bootstrap_servers() + (listed.empty() ? "" : "," + listed);
+}
+
 void ClientContext::prefer_servers(const BrokerAddresses& servers) {
   const MutexLock lock(mutex_);
   preferred_servers_ = server_list(servers);
@@ -155,6 +172,9 @@ Result<std::unique_ptr<Client>> Client::create(std::shared_ptr<ClientContext> co
   ConfPtr conf(rd_kafka_conf_new());
   WEIR_TRY(set_properties(conf.get(), merged_properties(*client->context_, spec), config));
   client->install_callbacks(conf.get());
+  if (spec.fetches && config.property("fetch.wait.max.ms").empty()) {
+    client->adapt_fetch_wait();
+  }
   char reason[512] = {};
   rd_kafka_conf_t* passed = conf.release();
   client->handle_ = rd_kafka_new(spec.type, passed, reason, sizeof reason);
@@ -168,6 +188,28 @@ Result<std::unique_ptr<Client>> Client::create(std::shared_ptr<ClientContext> co
                            "refresh OAUTHBEARER tokens"));
   }
   return client;
+}
+
+// librdkafka reads the setting for each request. If a version did not, the fetches would stay short.
+void Client::adapt_fetch_wait() {
+  Duration longest = FetchWait::kLong;
+  if (const double socket_ms = std::strtod(config().property("socket.timeout.ms").c_str(), nullptr);
+      socket_ms > 0) {
+    // A request that waits behind a fetch must not time out.
+    longest = std::clamp<Duration>(std::chrono::milliseconds(static_cast<int>(socket_ms / 2)),
+                                   FetchWait::kShort, longest);
+  }
+  fetch_wait_ =
+      std::make_unique<FetchWait>(system_clock().monotonic(), longest, [this](Duration wait) {
+        // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): no other call changes a live handle
+        auto* const conf = const_cast<rd_kafka_conf_t*>(rd_kafka_conf(handle_));
+        rd_kafka_conf_set(conf, "fetch.wait.max.ms", std::to_string(to_ms(wait)).c_str(), nullptr,
+                          0);
+      });
+}
+
+int Client::timer_slack() {
+  return ::prctl(PR_GET_TIMERSLACK);
 }
 
 void Client::install_callbacks(rd_kafka_conf_t* conf) {
@@ -240,18 +282,44 @@ void Client::install_interceptors(rd_kafka_t* handle) {
       this);
   rd_kafka_interceptor_add_on_response_received(
       handle, "weir",
-      [](rd_kafka_t*, int, const char*, std::int32_t, std::int16_t, std::int16_t, std::int32_t,
-         std::size_t, std::int64_t, Code code, void* self) {
-        if (code == kNoError) {  // otherwise the request has failed without a response
-          static_cast<Client*>(self)->context_->note_response();
-        }
+      [](rd_kafka_t*, int, const char*, std::int32_t, std::int16_t api_key, std::int16_t,
+         std::int32_t, std::size_t, std::int64_t micros, Code code, void* self) {
+        static_cast<Client*>(self)->on_response(api_key, code, std::chrono::microseconds(micros));
+        return kNoError;
+      },
+      this);
+  rd_kafka_interceptor_add_on_thread_start(
+      handle, "weir",
+      [](rd_kafka_t*, rd_kafka_thread_type_t type, const char*, void* self) {
+        // A broker's thread would inherit the slack of the main thread.
+        const int nanos = type == RD_KAFKA_THREAD_MAIN ? kMainTimerSlackNanos
+                                                       : static_cast<Client*>(self)->timer_slack_;
+        ::prctl(PR_SET_TIMERSLACK, static_cast<std::uint64_t>(std::max(nanos, 0)));
         return kNoError;
       },
       this);
 }
 
+// With an error code, the request has failed without a response.
+void Client::on_response(std::int16_t api_key, Code code, Duration elapsed) {
+  if (code == kNoError) {
+    context_->note_response();
+    context_->connections().note_response(t_broker_socket);
+  }
+  if (fetch_wait_ && api_key == kFetchApiKey) {
+    fetch_wait_->note_response(system_clock().monotonic(),
+                               code == kNoError ? std::optional(elapsed) : std::nullopt);
+  }
+}
+
 void Client::on_request(std::int16_t api_key, int descriptor) {
-  if (api_key == kFindCoordinatorKey) {
+  const bool may_be_held = fetch_wait_ && api_key == kFetchApiKey;
+  t_broker_socket = descriptor;
+  context_->connections().note_request(descriptor,
+                                       may_be_held ? fetch_wait_->long_wait() : Duration::zero());
+  if (api_key == kMetadataApiKey && fetch_wait_) {
+    fetch_wait_->note_metadata_request(system_clock().monotonic());
+  } else if (api_key == kFindCoordinatorKey) {
     const MutexLock lock(mutex_);
     lookup_socket_ = descriptor;
   } else if (api_key == kTxnOffsetCommitKey) {

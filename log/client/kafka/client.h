@@ -3,6 +3,7 @@
 #include "log/client/kafka/broker_connections.h"
 #include "log/client/kafka/client_config.h"
 #include "log/client/kafka/deadline.h"
+#include "log/client/kafka/fetch_wait.h"
 #include "log/client/kafka/handles.h"
 #include "log/client/kafka/token_cache.h"
 
@@ -20,6 +21,8 @@ class ClientContext {
   BrokerConnections& connections() { return connections_; }
   // For a new client.
   std::string bootstrap_servers();
+  // Those and the brokers that the cluster has listed last.
+  std::string known_servers();
   // Replaces the configured bootstrap servers for half a minute.
   void prefer_servers(const BrokerAddresses& servers);
   // For requests that must name a topic, or else ask for all. It is the first one that a client
@@ -56,6 +59,7 @@ struct ClientSpec {
   Properties defaults = {};  // the user's properties override these
   Properties required = {};  // these override the user's properties
   std::function<void(const rd_kafka_message_t&)> on_delivery = {};
+  bool fetches = false;  // its FetchWait sets fetch.wait.max.ms, unless the user has
 };
 
 // One librdkafka handle. Turns its error codes into errors that name the underlying cause.
@@ -91,6 +95,9 @@ class Client {
   void restart_coordinator_lookup();
   void forget_coordinator_lookup();
 
+  // Null unless the client adapts its fetch.wait.max.ms.
+  FetchWait* fetch_wait() { return fetch_wait_.get(); }
+
   bool has_sent_join() const { return has_sent_join_; }
 
   // Runs pending error and delivery callbacks.
@@ -116,10 +123,13 @@ class Client {
   };
 
   explicit Client(std::shared_ptr<ClientContext> context) : context_(std::move(context)) {}
+  static int timer_slack();
   void install_callbacks(rd_kafka_conf_t* conf);
   void install_socket_callbacks(rd_kafka_conf_t* conf) const;
   void install_interceptors(rd_kafka_t* handle);
   void on_request(std::int16_t api_key, int descriptor);
+  void on_response(std::int16_t api_key, Code code, Duration elapsed);
+  void adapt_fetch_wait();
   int close_socket(int descriptor);
   void refresh_token(rd_kafka_t* handle);
   void on_error(Code code, const char* reason);
@@ -130,6 +140,8 @@ class Client {
   const std::shared_ptr<ClientContext> context_;  // shared: see ~GroupMember
   std::function<void(const rd_kafka_message_t&)> on_delivery_;
   rd_kafka_t* handle_ = nullptr;
+  std::unique_ptr<FetchWait> fetch_wait_;
+  const int timer_slack_ = timer_slack();  // of the creating thread
   std::atomic<bool> topic_alert_{false};
   std::atomic<bool> has_sent_join_{false};
   std::atomic<MonotonicTime> all_down_at_{MonotonicTime::min()};

@@ -12,13 +12,13 @@ constexpr Duration kTopicCheckTimeout = std::chrono::milliseconds(200);
 ClientSpec fetcher_spec(const SourceOptions& options, IsolationLevel isolation) {
   const std::size_t partition_bytes = std::clamp<std::size_t>(
       std::min(options.partition_bytes_max, options.poll_bytes_max), 1024, kPartitionFetchBytes);
-  ClientSpec spec;
+  ClientSpec spec{.fetches = true};
   // Small fetches, because librdkafka expands a short record to more than ten times its size. A
   // broker still returns a batch that exceeds these limits.
   spec.defaults = {{"check.crcs", options.check_crcs ? "true" : "false"},
                    {"fetch.error.backoff.ms", "100"},
                    {"fetch.max.bytes", std::to_string(2 * kPartitionFetchBytes)},
-                   {"fetch.wait.max.ms", "100"},
+                   {"fetch.wait.max.ms", std::to_string(to_ms(FetchWait::kShort))},
                    {"max.partition.fetch.bytes", std::to_string(partition_bytes)},
                    {"queued.max.messages.kbytes", "2048"},
                    {"queued.min.messages", "5000"},
@@ -41,22 +41,84 @@ Result<std::unique_ptr<Fetcher>> Fetcher::create(std::shared_ptr<ClientContext> 
                                                  const SourceOptions& options,
                                                  IsolationLevel isolation,
                                                  std::function<void()> on_data) {
-  WEIR_TRY_ASSIGN(auto client,
-                  Client::create(std::move(context), fetcher_spec(options, isolation)));
   std::unique_ptr<Fetcher> fetcher(new Fetcher());
+  fetcher->context_ = std::move(context);
+  fetcher->spec_ = fetcher_spec(options, isolation);
   fetcher->on_data_ = std::move(on_data);
   fetcher->isolation_ = isolation;
   fetcher->buffer_bytes_max_ = 2 * std::max(options.partition_bytes_max, kPartitionFetchBytes);
-  fetcher->queue_.reset(rd_kafka_queue_new(client->get()));
-  fetcher->client_ = std::move(client);
-  rd_kafka_queue_cb_event_enable(
-      fetcher->queue_.get(),
-      [](rd_kafka_t*, void* self) { static_cast<Fetcher*>(self)->on_data_(); }, fetcher.get());
+  WEIR_TRY_ASSIGN(fetcher->client_, Client::create(fetcher->context_, fetcher->spec_));
+  fetcher->open_queue();
   return fetcher;
 }
 
+void Fetcher::open_queue() {
+  queue_.reset(rd_kafka_queue_new(client_->get()));
+  rd_kafka_queue_cb_event_enable(
+      queue_.get(),
+      [](rd_kafka_t*, void* opaque) {
+        auto* const self = static_cast<Fetcher*>(opaque);
+        self->note_activity();  // before librdkafka sends the next fetch
+        self->on_data_();
+      },
+      this);
+}
+
+void Fetcher::close_queue() {
+  if (queue_) {
+    rd_kafka_queue_cb_event_enable(queue_.get(), nullptr, nullptr);
+  }
+}
+
+void Fetcher::note_activity() {
+  if (FetchWait* const wait = client_->fetch_wait()) {
+    wait->note_activity(system_clock().monotonic());
+  }
+}
+
+// Nothing else ends a fetch that a broker holds. The feeds continue behind their buffers.
+Status Fetcher::replace_client() {
+  ClientSpec spec = spec_;
+  // The bootstrap servers may all be gone while the rest of their cluster works.
+  spec.required["bootstrap.servers"] = context_->known_servers();
+  WEIR_TRY_ASSIGN(std::unique_ptr<Client> client, Client::create(context_, spec));
+  std::vector<TopicPtr> topics;
+  topics.reserve(feeds_.size());
+  for (const auto& [key, feed] : feeds_) {
+    WEIR_TRY_ASSIGN(topics.emplace_back(), client->topic(feed.name.topic));
+  }
+  close_queue();
+  std::vector<Feed*> active;
+  decltype(feeds_) before = std::exchange(feeds_, {});
+  for (TopicPtr& topic : topics) {
+    auto entry = before.extract(before.begin());  // the feed keeps its address
+    Feed& feed = entry.mapped();
+    if (std::exchange(feed.is_fetching, false)) {
+      rd_kafka_consume_stop(feed.topic.get(), feed.name.partition.value());
+      active.push_back(&feed);
+    }
+    entry.key().first = topic.get();
+    feed.topic = std::move(topic);
+    feeds_.insert(std::move(entry));
+  }
+  queue_.reset();
+  client_.swap(client);
+  open_queue();
+  // If the first server refuses the connection, librdkafka tries another only after a second.
+  constexpr int kLookupsMax = 5;
+  for (int lookup = 0; lookup < kLookupsMax; ++lookup) {
+    if (client_->list_brokers(kTopicCheckTimeout / kLookupsMax).ok()) {
+      break;
+    }
+  }
+  for (Feed* feed : active) {
+    start(*feed);
+  }
+  return {};
+}
+
 Fetcher::~Fetcher() {
-  rd_kafka_queue_cb_event_enable(queue_.get(), nullptr, nullptr);
+  close_queue();
   clear();
 }
 
@@ -122,8 +184,18 @@ void Fetcher::start_if_needed(Feed& feed) {
       buffer.bytes() > buffer_bytes_max() / 2) {
     return;
   }
-  feed.is_fetching = rd_kafka_consume_start_queue(feed.topic.get(), feed.name.partition.value(),
-                                                  buffer.fetch_offset().value(), queue_.get()) == 0;
+  if (const FetchWait* const wait = client_->fetch_wait();
+      wait != nullptr && wait->is_held(system_clock().monotonic())) {
+    replace_client().ignore("the partition starts when the long fetch has returned");
+  }
+  start(feed);
+}
+
+void Fetcher::start(Feed& feed) {
+  note_activity();
+  feed.is_fetching =
+      rd_kafka_consume_start_queue(feed.topic.get(), feed.name.partition.value(),
+                                   feed.buffer.fetch_offset().value(), queue_.get()) == 0;
   if (!feed.is_fetching) {
     const Code code = rd_kafka_last_error();
     fail(feed, client_->describe(code, "read " + feed.name.to_string()));
@@ -142,6 +214,11 @@ Status Fetcher::collect() {
     drain(queued);
     wake_broker_threads();
     update_progress();
+  }
+  if (const FetchWait* const wait = client_->fetch_wait();
+      wait != nullptr && wait->delays_leader(system_clock().monotonic())) {
+    WEIR_TRY(replace_client());
+    alert_pending_ = true;  // the cause may be a deleted topic
   }
   if (next_topic_check_.expired()) {
     client_->serve();

@@ -25,6 +25,8 @@ struct Feed {
 // number. A partition whose buffer is full stops fetching until half of it has been read. The
 // buffers are smaller while the memory budget's share for fetches is used up.
 //
+// An idle client waits in long fetches (FetchWait), and is replaced if they would delay a partition.
+//
 // Threading: confined to its source. `on_data` runs on librdkafka's threads.
 class Fetcher {
  public:
@@ -49,6 +51,11 @@ class Fetcher {
 
  private:
   Fetcher() = default;
+  void open_queue();
+  void close_queue();
+  void note_activity();
+  Status replace_client();
+  void start(Feed& feed);
   static void stop(Feed& feed);
   static void fail(Feed& feed, Error error);
   std::size_t buffer_bytes_max() const;
@@ -58,6 +65,8 @@ class Fetcher {
   void wake_broker_threads();
   void check_topics();
 
+  std::shared_ptr<ClientContext> context_;
+  ClientSpec spec_;
   std::function<void()> on_data_;
   IsolationLevel isolation_ = IsolationLevel::kReadUncommitted;
   std::size_t buffer_bytes_max_ = 0;

@@ -98,10 +98,8 @@ void SilenceWatch::run() {
 Error SilenceWatch::ping() {
   if (!client_) {
     // The bootstrap servers may all be gone while the rest of their cluster works.
-    const std::string listed = server_list(context_->connections().listed());
-    const Properties required = {
-        {"bootstrap.servers", context_->bootstrap_servers() + (listed.empty() ? "" : "," + listed)},
-        {"enable.sparse.connections", "false"}};
+    const Properties required = {{"bootstrap.servers", context_->known_servers()},
+                                 {"enable.sparse.connections", "false"}};
     Result<std::unique_ptr<Client>> created = Client::create(context_, {.required = required});
     if (!created.ok()) {
       return std::move(created).error();

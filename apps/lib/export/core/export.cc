@@ -18,7 +18,9 @@ namespace {
 
 constexpr Duration kPollWait = std::chrono::milliseconds(100);
 // How often a running export looks for new partitions, a recreated topic and removed tombstones.
-constexpr Duration kTopicCheckInterval = std::chrono::seconds(1);
+// A quarter of the time since the last record, within these limits.
+constexpr Duration kTopicCheckIntervalMin = std::chrono::seconds(1);
+constexpr Duration kTopicCheckIntervalMax = std::chrono::seconds(5);
 constexpr Duration kOutageMaxOnce = std::chrono::minutes(5);
 constexpr std::size_t kPollBytesMax = 4U << 20U;
 
@@ -207,7 +209,8 @@ class ExportRun {
 
   Status read_topic() {
     WEIR_TRY(open_source());
-    MonotonicTime next_check = system_clock().monotonic() + kTopicCheckInterval;
+    MonotonicTime checked_at = system_clock().monotonic();
+    MonotonicTime active_at = checked_at;
     while (!options_.stop.stop_requested() && !has_reached_end()) {
       WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(kPollWait));
       WEIR_TRY_ASSIGN(const bool is_doubtful, needs_check(blocks));
@@ -220,9 +223,13 @@ class ExportRun {
       const Status failure = trim(blocks);
       WEIR_TRY(delivery_.deliver(blocks));
       forget_passed_growth();
-      if (!failure.ok() || system_clock().monotonic() >= next_check) {
+      const MonotonicTime now = system_clock().monotonic();
+      active_at = blocks.empty() ? active_at : now;
+      if (!failure.ok() ||
+          now - checked_at >= std::clamp<Duration>((now - active_at) / 4, kTopicCheckIntervalMin,
+                                                   kTopicCheckIntervalMax)) {
         WEIR_TRY(check_topic(failure));
-        next_check = system_clock().monotonic() + kTopicCheckInterval;
+        checked_at = system_clock().monotonic();
       }
       WEIR_TRY(delivery_.commit_if_due());
       report_progress();
