@@ -64,7 +64,7 @@ void Backfill::check_retention(const log::ProducerRecord& record) {
 Status Backfill::send(log::ProducerRecord record, std::uint64_t read_bytes) {
   check_retention(record);
   if (!options_.chooses_partitions || record.partition || !record.key.is_null()) {
-    return producer_->send(record);
+    return producer_->send(record, options_.done);
   }
   if (options_.input_bytes >= kDividedBytesMin && partition_ + 1 < partitions_ &&
       read_bytes / static_cast<std::uint64_t>(partition_ + 1) >
@@ -73,7 +73,7 @@ Status Backfill::send(log::ProducerRecord record, std::uint64_t read_bytes) {
     ++partition_;
   }
   record.partition = PartitionId(partition_);
-  return producer_->send(record);
+  return producer_->send(record, options_.done);
 }
 
 }  // namespace weir::cli

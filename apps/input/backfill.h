@@ -23,6 +23,7 @@ class Backfill {
     std::string topic;
     std::uint64_t input_bytes = 0;  // 0: unknown
     bool chooses_partitions = true;
+    log::Producer::Callback done = {};  // of each record
   };
 
   // Errors: those of Admin::describe_topic().

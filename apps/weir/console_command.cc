@@ -64,7 +64,11 @@ Status run_console(const CommonOptions& common, const ConsoleCommandOptions& opt
   std::unique_ptr<LogHandle> cluster;
   std::unique_ptr<Console> running;
   if (common.is_cluster()) {
-    WEIR_TRY_ASSIGN(cluster, LogHandle::open(common, Access::kRead));
+    Result<std::unique_ptr<LogHandle>> opened = LogHandle::open(common, Access::kRead);
+    if (is_stopping) {
+      return {};  // it has nothing to finish
+    }
+    WEIR_TRY_ASSIGN(cluster, std::move(opened));
     scope.cluster = {cluster->cluster_id(), cluster->bootstrap_servers(), cluster->kafka_options()};
     scope.state_directory = cluster->state_directory();
     WEIR_TRY_ASSIGN(running, Console::start(cluster->backend(), settings, scope));

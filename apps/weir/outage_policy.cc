@@ -18,7 +18,6 @@ namespace {
 
 // Lets a call that times out by itself report what it was doing.
 constexpr Duration kOwnErrorWait = std::chrono::seconds(2);
-constexpr Duration kInterruptedWaitMax = std::chrono::seconds(3);
 constexpr Duration kOutageWarningInterval = std::chrono::seconds(30);
 
 struct PatientOption {
@@ -48,8 +47,9 @@ class OutagePolicy {
 
   void observe(const log::Silence& silence) {
     const MonotonicTime now = system_clock().monotonic();
-    if (now - StopSignal::first_signal_time().value_or(now) >= kInterruptedWaitMax) {
-      on_slow_stop(silence);
+    if (const Duration stopping = now - StopSignal::first_signal_time().value_or(now);
+        stopping >= log::kStopWaitMax) {
+      on_slow_stop(silence, stopping);
     }
     if (silence.cause.ok() || silence.length < silence.api_timeout + kOwnErrorWait) {
       return;
@@ -66,8 +66,10 @@ class OutagePolicy {
   }
 
  private:
-  void on_slow_stop(const log::Silence& silence) {
-    if (!silence.cause.ok() && silence.length >= kInterruptedWaitMax) {
+  // Some calls of librdkafka cannot see the stop.
+  void on_slow_stop(const log::Silence& silence, Duration stopping) {
+    if (!silence.cause.ok() &&
+        std::min(silence.pinged, stopping - kOwnErrorWait) >= log::kStopWaitMax) {
       if (interrupted_code_ != kOk) {
         say("{}: interrupted: {}\n", kProgram, as_incomplete(silence.cause.error()).message());
       }
@@ -111,6 +113,7 @@ void apply_outage_policy(const CLI::App& root, const CommonOptions& common) {
   }
   // Shared because std::function copies.
   const auto policy = std::make_shared<OutagePolicy>(reaction, is_console ? kOk : kInterrupted);
+  log::observe_stop(StopSignal::first_signal_time);
   log::observe_silence([policy](const log::Silence& silence) { policy->observe(silence); });
 }
 

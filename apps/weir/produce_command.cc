@@ -24,6 +24,7 @@ namespace {
 
 struct Totals {
   std::atomic<std::uint64_t> records{0};  // Progress looks at it
+  std::atomic<std::uint64_t> failed{0};   // of those, on a remote log
   std::uint64_t bytes = 0;
   std::uint64_t refused = 0;
 };
@@ -57,9 +58,14 @@ class ProduceRun {
   Status execute(LogHandle& log, log::Producer& producer, const std::vector<std::string>& paths) {
     WEIR_TRY(open(paths.front()));
     WEIR_TRY(parser_.open_schemas(log.backend()));
+    Backfill::Options how{options_.topic, total_bytes(paths), chooses_partitions_};
+    if (log.embedded() == nullptr) {
+      how.done = [this](const Result<log::RecordMetadata>& sent) {
+        totals_.failed += sent.ok() ? 0U : 1U;
+      };
+    }
     WEIR_TRY_ASSIGN(Backfill backfill,
-                    Backfill::open(log.admin(), producer, notices_,
-                                   {options_.topic, total_bytes(paths), chooses_partitions_}));
+                    Backfill::open(log.admin(), producer, notices_, std::move(how)));
     const StopSignal signal([this] { stop(); });
     std::optional<Progress> progress;
     if (options_.file != "-" || ::isatty(STDIN_FILENO) == 0) {  // not over typed input
@@ -221,7 +227,17 @@ Status send_all(LogHandle& log, const ProduceOptions& options,
   }
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
                   log::Producer::open(log.backend(), producer_options));
-  return run.execute(log, *producer, paths);
+  Status done = run.execute(log, *producer, paths);
+  if (done.ok()) {
+    return done;
+  }
+  producer->flush().ignore("the first error is reported");
+  if (const std::uint64_t failed = run.totals().failed; failed > 0) {
+    return Error(done.error().code(),
+                 fmt::format("{}. Not acknowledged: {} of {}", done.error().message(), failed,
+                             count_with_noun(run.totals().records.load(), "record")));
+  }
+  return done;
 }
 
 }  // namespace

@@ -558,10 +558,14 @@ Result<EventPtr> Client::request(std::string_view action, Duration timeout, cons
   const QueuePtr queue(rd_kafka_queue_new(handle_));
   send(options.get(), queue.get());
   constexpr Duration kSlice = std::chrono::milliseconds(100);
+  const MonotonicTime began = system_clock().monotonic();
   const Deadline deadline(timeout + kSlice);
   EventPtr event;
   while (!event && !deadline.expired() && (cancel == nullptr || !*cancel)) {
     event.reset(rd_kafka_queue_poll(queue.get(), to_ms(std::min(deadline.left(), kSlice))));
+    if (!event && is_ended_by_stop(began)) {
+      return interrupted(check(RD_KAFKA_RESP_ERR__TIMED_OUT, action).error());
+    }
   }
   if (!event) {
     return check(RD_KAFKA_RESP_ERR__TIMED_OUT, action).error();

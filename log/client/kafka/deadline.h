@@ -22,16 +22,24 @@ class Deadline {
   MonotonicTime end_;
 };
 
+// See observe_stop(). Threading: thread-safe.
+std::optional<MonotonicTime> stop_time();
+bool is_ended_by_stop(MonotonicTime waiting_since);
+// The error of a wait that a stop has ended.
+Error interrupted(const Error& outage);
+
 // Repeats `attempt(timeout)` while it fails with kUnavailable or kTimedOut, for up to `total`. The
 // timeout starts short and doubles, because librdkafka reports a rejected login only as a timeout.
-// It obeys the thread's CancellableWaits.
+// It obeys the thread's CancellableWaits, and a stop.
 // Threading: blocks the calling thread and shares nothing.
 template <class Attempt>
 auto with_retries(Duration total, const Attempt& attempt) {
+  const MonotonicTime began = system_clock().monotonic();
   const Deadline deadline(total);
   const Duration timeout_max =
       CancellableWaits::is_active() ? CancellableWaits::kAttemptMax : total;
-  Duration timeout = std::chrono::milliseconds(CancellableWaits::is_cancelled() ? 100 : 1000);
+  constexpr Duration kAttemptMin = std::chrono::seconds(1);
+  Duration timeout = CancellableWaits::is_cancelled() ? kAttemptMin / 10 : kAttemptMin;
   Duration backoff = std::chrono::milliseconds(5);
   for (;;) {
     auto result = attempt(std::min(timeout, deadline.left()));
@@ -39,11 +47,14 @@ auto with_retries(Duration total, const Attempt& attempt) {
         (result.error().code() != Errc::kUnavailable && result.error().code() != Errc::kTimedOut)) {
       return result;
     }
+    if (is_ended_by_stop(began)) {
+      return decltype(result)(interrupted(result.error()));
+    }
     Mutex mutex;
     const MutexLock lock(mutex);
     CondVar().wait_for(mutex, backoff);
     backoff = std::min<Duration>(2 * backoff, std::chrono::milliseconds(250));
-    timeout = std::min(2 * timeout, timeout_max);
+    timeout = stop_time() ? kAttemptMin : std::min(2 * timeout, timeout_max);
   }
 }
 

@@ -317,6 +317,7 @@ Status KafkaSink::wait_for_room(const Topic& topic, std::size_t bytes) {
     // A flush overrides linger.ms. It is short, because it would wait for all records.
     rd_kafka_flush(client_->get(), std::clamp(to_ms(deadline.left()), 1, 5));
     WEIR_TRY(client_->check_login());
+    WEIR_TRY(check_stop());
     if (must_resend()) {
       WEIR_TRY(await_deliveries(request_timeout()));
     }
@@ -448,6 +449,21 @@ void KafkaSink::purge_abandoned() {
   }
 }
 
+// A caller may wait in slices, so the wait counts from the last delivery that one of them has seen.
+Status KafkaSink::check_stop() {
+  if (buffered_records_ == 0) {
+    return {};
+  }
+  if (const std::uint64_t delivered = accepted_ - buffered_records_;
+      std::exchange(delivered_at_wait_, delivered) != delivered) {
+    waiting_since_ = system_clock().monotonic();
+  }
+  if (!is_ended_by_stop(waiting_since_)) {
+    return {};
+  }
+  return interrupted(client_->describe(RD_KAFKA_RESP_ERR__MSG_TIMED_OUT, "deliver records"));
+}
+
 Status KafkaSink::await_deliveries(Duration timeout) {
   for (const Deadline deadline(timeout); buffered_records_ > 0 || must_resend();) {
     if (buffered_records_ == 0) {
@@ -460,6 +476,7 @@ Status KafkaSink::await_deliveries(Duration timeout) {
       continue;
     }
     WEIR_TRY(client_->check_login());
+    WEIR_TRY(check_stop());
     purge_abandoned();
     if (deadline.expired()) {
       return client_->describe(RD_KAFKA_RESP_ERR__TIMED_OUT,

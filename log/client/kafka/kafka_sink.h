@@ -79,6 +79,7 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   void on_delivery(const rd_kafka_message_t& message);
   void report(DeliveryReport delivery);
   void purge_abandoned();
+  Status check_stop();
   Status await_deliveries(Duration timeout);
   Status take_failure();
   std::vector<FlushedPartition> take_written();
@@ -106,7 +107,9 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   std::vector<Topic> topics_;
   std::size_t batch_bytes_ = 0;
   std::uint64_t accepted_ = 0;
-  std::uint64_t accepted_at_begin_ = 0;  // of the last transaction
+  std::uint64_t accepted_at_begin_ = 0;             // of the last transaction
+  std::optional<std::uint64_t> delivered_at_wait_;  // records, when waiting_since_ was set
+  MonotonicTime waiting_since_{};
   std::size_t buffered_records_ = 0;
   std::size_t buffered_bytes_ = 0;
   const std::size_t buffered_bytes_max_ = buffer_bytes_within_budget(options_);

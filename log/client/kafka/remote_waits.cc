@@ -8,8 +8,30 @@ namespace weir::log {
 namespace {
 
 thread_local const std::atomic<bool>* t_waits_cancelled = nullptr;
+std::optional<MonotonicTime> (*g_stopped_at)() = nullptr;
+std::atomic<bool> g_has_given_up{false};
 
 }  // namespace
+
+void observe_stop(std::optional<MonotonicTime> (*stopped_at)()) {
+  g_stopped_at = stopped_at;
+}
+
+std::optional<MonotonicTime> kafka::stop_time() {
+  return g_stopped_at == nullptr ? std::nullopt : g_stopped_at();
+}
+
+bool kafka::is_ended_by_stop(MonotonicTime waiting_since) {
+  if (const std::optional<MonotonicTime> stop = stop_time();
+      stop && system_clock().monotonic() - std::max(*stop, waiting_since) >= kStopWaitMax) {
+    g_has_given_up = true;
+  }
+  return g_has_given_up;
+}
+
+Error kafka::interrupted(const Error& outage) {
+  return {Errc::kClosed, "interrupted: " + outage.message()};
+}
 
 std::optional<Duration> api_timeout_of(Backend& log) {
   const auto* const remote = dynamic_cast<const kafka::KafkaAdmin*>(&log.admin());

@@ -71,6 +71,8 @@ bool SilenceWatch::pause() {
 void SilenceWatch::run() {
   Silence silence{.api_timeout = context_->config().api_timeout};
   int pings = 0;  // during this silence
+  // An idle client is silent too. The rest of the timeout is enough for a server to respond.
+  const Duration unpinged_max = std::max(kPingInterval, silence.api_timeout * 2 / 3);
   for (MonotonicTime previous = system_clock().monotonic(); pause();) {
     const MonotonicTime now = system_clock().monotonic();
     if (g_expected_silences > 0) {
@@ -82,10 +84,13 @@ void SilenceWatch::run() {
       pings = 0;
     } else {
       // The time for which this process itself was suspended does not count.
-      silence.length += std::min<Duration>(now - previous, kPingInterval);
+      const Duration passed = std::min<Duration>(now - previous, kPingInterval);
+      silence.length += passed;
+      silence.pinged += pings > 0 ? passed : Duration::zero();
     }
     previous = now;
-    if (silence.length >= (pings + 1) * kPingInterval) {
+    if (silence.length >= (stop_time() ? kPingInterval : unpinged_max) &&
+        silence.pinged >= pings * kPingInterval) {
       if (++pings == 2) {
         client_.reset();  // it would keep asking one broker, which may be the only silent one
       }

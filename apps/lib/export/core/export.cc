@@ -58,7 +58,9 @@ class ExportRun {
   Result<ExportProgress> attempt_until_done() {
     while (!options_.stop.stop_requested()) {
       const Status status = attempt();
-      if (status.ok()) {
+      // The next run continues behind a wait that the stop has ended.
+      if (status.ok() ||
+          (options_.stop.stop_requested() && status.error().code() == Errc::kClosed)) {
         break;
       }
       if (!is_retriable(status.error().code())) {

@@ -105,7 +105,8 @@ void PositionPublisher::run() {
       own_log_.reset();
     }
     // The export itself reports an outage, and a log that is only read has nobody to tell.
-    const bool is_outage = !published.ok() && is_retriable(published.error().code());
+    const bool is_outage = !published.ok() && (is_retriable(published.error().code()) ||
+                                               published.error().code() == Errc::kClosed);
     if (!published.ok() && !is_outage && published.error().code() != Errc::kReadOnly &&
         (options_.follow || has_tried_) && !std::exchange(has_warned, true)) {
       WEIR_WARN(

@@ -17,7 +17,8 @@ namespace weir::log {
 struct Silence {
   Duration length{};
   Duration api_timeout{};
-  Status cause = {};  // an error once the silence has lasted a second
+  Status cause = {};  // an error once the servers are being pinged
+  Duration pinged{};  // the part of `length` since the first ping
 };
 
 // From this call on, every KafkaBackend that is opened has a thread that passes its silence to
@@ -25,7 +26,15 @@ struct Silence {
 // once, before there are other threads. `observer` must be thread-safe, and may end the process.
 void observe_silence(std::function<void(const Silence&)> observer);
 
-// Does the same while the result lives, for servers that are used without a KafkaBackend. Null
+// After a stop, such as by a signal, no remote wait lasts longer than this without progress.
+inline constexpr Duration kStopWaitMax = std::chrono::seconds(3);
+
+// From this call on, the waits of every KafkaBackend see the stop whose time `stopped_at` returns.
+// Once one of them has exceeded kStopWaitMax, all fail with kClosed instead of retrying. Call it
+// once, before there are other threads. `stopped_at` must be thread-safe.
+void observe_stop(std::optional<MonotonicTime> (*stopped_at)());
+
+// Does what observe_silence() does while the result lives, for servers that are used without a KafkaBackend. Null
 // without an observer, or if the arguments are invalid.
 std::shared_ptr<void> watch_silence(const std::string& bootstrap_servers,
                                     const KafkaOptions& options);
