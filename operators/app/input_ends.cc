@@ -13,26 +13,13 @@ constexpr Duration kSampleOverdueAfter = std::chrono::seconds(2);
 constexpr int kEndsPauseFactor = 100;
 constexpr Duration kEndsPauseMax = std::chrono::seconds(30);
 
-bool has_same_ends(const InputEnds::Reading& one, const InputEnds::Reading& other) {
-  return !one.offsets.empty() &&
-         std::ranges::equal(one.offsets, other.offsets, [](const auto& left, const auto& right) {
-           return left.first == right.first &&
-                  left.second.high_watermark == right.second.high_watermark &&
-                  left.second.last_stable == right.second.last_stable;
-         });
-}
-
 }  // namespace
 
 std::shared_ptr<const InputEnds::Reading> InputEnds::reading_for(MonotonicTime sampled) {
   const MonotonicTime now = clock_.monotonic();
   const MutexLock lock(mutex_);
   wanted_until_ = now + kEndsWantedFor;
-  const bool is_overdue = now - sampled >= kSampleOverdueAfter;
-  if (is_overdue && has_same_ends(*latest_, *previous_)) {
-    next_refresh_ = std::min(next_refresh_, latest_->at + interval_);
-  }
-  return latest_->at <= sampled || is_overdue ? latest_ : previous_;
+  return latest_->at <= sampled || now - sampled >= kSampleOverdueAfter ? latest_ : previous_;
 }
 
 bool InputEnds::is_due() const {
@@ -52,11 +39,6 @@ void InputEnds::refresh(Admin& admin, const std::vector<TopicPartition>& partiti
   std::shared_ptr<const Reading> oldest;  // freed outside the lock
   const MutexLock lock(mutex_);
   next_refresh_ = now + std::max(interval_, pause);
-  if (interval_ > Duration::zero() && has_same_ends(*reading, *latest_)) {
-    // The input is idle. A thread that is not blocked learns of new records from its fetches.
-    next_refresh_ =
-        std::max(next_refresh_, now + std::min((reading->at - latest_->at) * 3 / 2, kEndsPauseMax));
-  }
   if (found.ok()) {
     oldest = std::exchange(previous_, std::exchange(latest_, std::move(reading)));
   }

@@ -18,7 +18,6 @@ import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from known_faults import known_as
 from plan import NODES, Plan, generate
 from report import Failure, Report
 
@@ -37,29 +36,16 @@ class Outcome:
     plan: Plan
     report: Report
 
-    def known(self) -> list[str]:
-        return sorted({name for failure in self.report.failures if (name := known_as(failure, self.plan, self.report))})
-
-    def unknown(self) -> list[Failure]:
-        return [failure for failure in self.report.failures if not known_as(failure, self.plan, self.report)]
-
     def line(self) -> str:
-        verdict = (
-            "FAILED: " + ", ".join(dict.fromkeys(f"{one.kind} ({one.subject})" for one in self.unknown()))
-            if self.unknown()
-            else "expected: " + ", ".join(self.known())
-            if self.known()
-            else "ok"
-        )
+        kinds = dict.fromkeys(f"{one.kind} ({one.subject})" for one in self.report.failures)
+        verdict = "FAILED: " + ", ".join(kinds) if kinds else "ok"
         return (
             f"seed {self.plan.seed:<5} trace {self.report.trace} {self.report.switches:>8} switches  "
             f"{self.plan.log:<9} {'+'.join(self.plan.workloads):<17} {verdict}"
         )
 
     def details(self) -> str:
-        return "".join(
-            f"  {one.kind} ({one.subject}): {one.text.strip()}\n" for one in self.unknown() or self.report.failures
-        )
+        return "".join(f"  {one.kind} ({one.subject}): {one.text.strip()}\n" for one in self.report.failures)
 
 
 @contextlib.contextmanager
@@ -139,10 +125,10 @@ def simulate_all(plans: Iterable[Plan], jobs: int) -> Iterator[Outcome]:
 def reduce(outcome: Outcome) -> Outcome:
     """Removes workloads, events and settings while some schedule still gives the same failure."""
 
-    def signature(one: Outcome, failure: Failure) -> tuple[str, str, str | None]:
-        return failure.kind, failure.subject.split("-")[0], known_as(failure, one.plan, one.report)
+    def signature(failure: Failure) -> tuple[str, str]:
+        return failure.kind, failure.subject.split("-")[0]
 
-    wanted = signature(outcome, (outcome.unknown() or outcome.report.failures)[0])
+    wanted = signature(outcome.report.failures[0])
     kept = 0  # candidates that were tried and are needed
     while kept < len(candidates := list(outcome.plan.simpler())):
         plans = (
@@ -150,9 +136,7 @@ def reduce(outcome: Outcome) -> Outcome:
             for step in range(SCHEDULES_PER_REDUCTION)
         )
         failing = (
-            one
-            for one in map(simulate, plans)
-            if any(signature(one, failure) == wanted for failure in one.report.failures)
+            one for one in map(simulate, plans) if any(signature(failure) == wanted for failure in one.report.failures)
         )
         if simpler := next(failing, None):
             outcome, kept = simpler, max(kept - 1, 0)  # the last two workloads leave the list together
@@ -173,7 +157,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="scripts/simulate",
         description=__doc__,
-        epilog="Exits with 1 after a failure that is no known fault. See docs/internals/deployment_simulation.md.",
+        epilog="Exits with 1 after a failure. See docs/internals/deployment_simulation.md.",
     )
     parser.add_argument(
         "--seeds", type=seed_range, metavar="FIRST[-LAST]", help="with --scenario, these choose the schedules"
@@ -191,7 +175,7 @@ def parse_arguments() -> argparse.Namespace:
         "--reduce",
         type=Path,
         metavar="FOLDER",
-        help="reduce each failure, or a single expected one, and write its plan to FOLDER/SEED.json",
+        help="reduce each failure and write its plan to FOLDER/SEED.json",
     )
     parser.add_argument(
         "--verbose", action="store_true", help="also print each plan and the merged log of its processes"
@@ -221,14 +205,14 @@ def main() -> int:
         print(outcome.line(), flush=True)
         for omitted in re.findall(r"omitted: .*", outcome.report.log) if arguments.plan else []:
             print(f"  {omitted}")
-        if outcome.unknown() or arguments.verbose:
+        if outcome.report.failures or arguments.verbose:
             print(outcome.details(), end="", flush=True)
-        if arguments.reduce and (outcome.unknown() or (outcome.known() and len(arguments.seeds or [0]) == 1)):
+        if arguments.reduce and outcome.report.failures:
             arguments.reduce.mkdir(parents=True, exist_ok=True)
             path = arguments.reduce / f"{outcome.plan.seed}.json"
             path.write_text(reduce(outcome).plan.to_json(), encoding="utf-8")
             print(f"  reduced to {path}", flush=True)
-        failed += bool(outcome.unknown())
+        failed += bool(outcome.report.failures)
     return 1 if failed else 0
 
 

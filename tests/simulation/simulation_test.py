@@ -13,7 +13,6 @@ from unittest import mock
 
 import simulate
 from histories import differences
-from known_faults import KNOWN
 from plan import Event, Plan, generate
 from report import Failure, Report
 from simulate import BIN, HERE, UNSUPPORTED, Outcome, simulate_all
@@ -49,7 +48,7 @@ class Case(unittest.TestCase):
     def assert_pass(self, plans: Iterable[Plan]) -> None:
         for outcome in simulate_all(plans, JOBS):
             with self.subTest(seed=outcome.plan.seed):
-                if outcome.unknown():
+                if outcome.report.failures:
                     self.fail(
                         f"{outcome.line()}\n{outcome.details()}{outcome.plan.to_json()}{outcome.report.log[-4000:]}"
                     )
@@ -66,18 +65,6 @@ class Seeds(Case):
             with self.subTest(seed=plan.seed):
                 self.assertGreater(first.switches, 10_000)
                 self.assertEqual((first.trace, first.switches), (second.trace, second.switches))
-
-
-class KnownFaults(Case):
-    def test_each_still_occurs(self) -> None:
-        """A schedule holds only for one build, so several are tried."""
-        for name in (fault.__name__ for fault in KNOWN):
-            with self.subTest(name):
-                outcomes = map(simulate.simulate, schedules(f"known/{name}.json", 30))
-                self.assertTrue(
-                    any(name in outcome.known() for outcome in outcomes),
-                    "if it is fixed, remove it from known_faults.py and move its plan to scenarios/",
-                )
 
 
 class Scenarios(Case):
