@@ -113,7 +113,10 @@ void apply_outage_policy(const CLI::App& root, const CommonOptions& common) {
   }
   // Shared because std::function copies.
   const auto policy = std::make_shared<OutagePolicy>(reaction, is_console ? kOk : kInterrupted);
-  log::observe_stop(StopSignal::first_signal_time);
+  // An interrupted redrive would send its last letters again.
+  if (command->get_name() != "redrive") {
+    log::observe_stop(StopSignal::first_signal_time);
+  }
   log::observe_silence([policy](const log::Silence& silence) { policy->observe(silence); });
 }
 

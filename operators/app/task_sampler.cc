@@ -71,6 +71,7 @@ void TaskSampler::end_turn(const Task& task, Duration busy) {
   board_.set_task(std::nullopt);
   if (busy > Duration::zero()) {
     histories_[task.id()].busy += busy;
+    board_.set_active(core_.now());  // a round can be long although every turn ends
   }
 }
 

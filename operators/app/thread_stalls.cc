@@ -22,14 +22,16 @@ constexpr Duration kEndsAgeMax = std::chrono::minutes(1);
 bool has_unread_records(AppCore& core, const InputEnds::Reading& ends,
                         const TaskInputs::Progress& input) {
   const TopicPartition& partition = input.task->inputs()[input.fifo];
+  // A remote source takes the high watermark for its end until it has met an open transaction.
+  const Offset fetched_end = input.is_at_end ? input.position : input.end;
   const auto found = ends.offsets.find(partition);
   if (found == ends.offsets.end() || core.now() - ends.at > kEndsAgeMax) {
-    return input.position < input.end;
+    return input.position < fetched_end;
   }
   const bool is_stable_only =
       reads_committed(core.options()) || core.is_repartition(partition.topic);
-  return input.position < std::max(input.end, is_stable_only ? found->second.last_stable
-                                                             : found->second.high_watermark);
+  return input.position < std::max(fetched_end, is_stable_only ? found->second.last_stable
+                                                               : found->second.high_watermark);
 }
 
 }  // namespace

@@ -57,7 +57,7 @@ class Deployment(Case):
         if kind == "pipeline":
             process = self.spawn(
                 "word_count", "--bootstrap-server", SERVER, "--application-id", GROUPS[kind], "--input", "t",
-                "--state-dir", state, "--http", "0", "--config", "isolation.level=read_committed",
+                "--state-dir", state, "--http", "0",
             )  # fmt: skip
         else:
             settings = ("kind=processor", "application.id=bots", f"state.dir={state}")
@@ -143,6 +143,18 @@ class Stalls(Deployment):
             for _ in range(7):
                 time.sleep(5)
                 self.assertEqual(page(process.address, "/health"), (200, "ok\n"))
+
+    def test_a_transaction_that_is_open_at_the_start_is_no_stall(self):
+        client = RawClient(SERVER)
+        self.addCleanup(client.close)
+        self.assertEqual(client.produce(batch(b"committed")), 0)
+        producer = client.init_producer("writer", timeout_ms=600_000)
+        self.assertEqual(client.add_partition("writer", producer), 0)
+        self.assertEqual(client.produce(batch(b"open", producer, 0, transactional=True), "writer"), 0)
+        process = self.start("pipeline", "one")
+        time.sleep(35)
+        self.assertEqual(page(process.address, "/health"), (200, "ok\n"))
+        self.assertIn("waits for an open transaction", process.log.read_text())
 
 
 class GivenAddresses(Deployment):

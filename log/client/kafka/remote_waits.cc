@@ -22,11 +22,14 @@ std::optional<MonotonicTime> kafka::stop_time() {
 }
 
 bool kafka::is_ended_by_stop(MonotonicTime waiting_since) {
-  if (const std::optional<MonotonicTime> stop = stop_time();
-      stop && system_clock().monotonic() - std::max(*stop, waiting_since) >= kStopWaitMax) {
-    g_has_given_up = true;
+  // After one wait has failed, the others still let a healthy server answer.
+  const Duration limit = g_has_given_up ? kStopWaitMax / 6 : kStopWaitMax;
+  const std::optional<MonotonicTime> stop = stop_time();
+  if (!stop || system_clock().monotonic() - std::max(*stop, waiting_since) < limit) {
+    return false;
   }
-  return g_has_given_up;
+  g_has_given_up = true;
+  return true;
 }
 
 Error kafka::interrupted(const Error& outage) {
