@@ -18,8 +18,8 @@ constexpr Duration kLingerMax = std::chrono::seconds(5);
 constexpr std::size_t kPipelinedRequestsMax = 256;
 // After this many reads or writes, the other connections get a turn.
 constexpr int kTransfersPerTurn = 64;
-// A request of up to this size never waits for room, so that heartbeats, commits and fetches pass
-// the producers. While memory is short, a connection has only one.
+// A request of up to this size never waits for room, so that heartbeats always pass.
+// While memory is short, a connection has only one.
 constexpr std::size_t kSmallRequestBytes = 4096;
 
 }  // namespace
@@ -109,9 +109,13 @@ void Connection::admit() {
   advance_later();
 }
 
+RequestKind Connection::request_kind() const {
+  return request_.type() == kProduceApiKey ? RequestKind::kProduce : RequestKind::kOther;
+}
+
 void Connection::reserve() {
-  reservation_ =
-      std::make_shared<RequestCharge>(context_.services.reserved_bytes(), request_.frame_bytes());
+  reservation_ = std::make_shared<RequestCharge>(context_.services.reserved_bytes(request_kind()),
+                                                 request_.frame_bytes());
   reserved_at_ = last_received_ = context_.clock.monotonic();
 }
 
@@ -280,7 +284,8 @@ bool Connection::may_defer_body() const {
 
 // A client that is not authenticated must not make others wait.
 bool Connection::needs_room() const {
-  return request_.frame_bytes() > kSmallRequestBytes && !has_reservation() && sasl_ == nullptr;
+  return request_.frame_bytes() > kSmallRequestBytes && request_.type().has_value() &&
+         !has_reservation() && sasl_ == nullptr;
 }
 
 // Room is reserved only for a request that can run at once. Behind a long fetch or a quota, it

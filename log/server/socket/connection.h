@@ -69,6 +69,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const std::string& peer() const { return peer_; }
   bool is_attached() const { return client_.is_attached; }
   Size size() const { return size_; }
+  // Of the request that waits for room or has a reservation.
+  RequestKind request_kind() const;
   bool awaits_room() const { return awaits_room_; }
   // Whether the request that is being read, or waits for its turn, has a reservation.
   bool has_reservation() const { return reservation_ != nullptr; }

@@ -15,8 +15,9 @@ constexpr std::size_t kWarningsPerWindow = 10;
 constexpr Duration kWarningWindow = std::chrono::seconds(10);
 // A client that has made progress within this time is not stalled.
 constexpr Duration kStallMin = std::chrono::seconds(1);
-// Large requests may reserve this part of the connections' memory. Fetches take up to half.
-constexpr std::size_t kReservedPart = 4;
+// Large requests may reserve these parts of the connections' memory. Fetches take up to half.
+constexpr std::size_t kProducePart = 4;
+constexpr std::size_t kOtherPart = 8;
 
 // Leaves a quarter of the process's descriptors for the log's files.
 std::size_t descriptors_for_connections() {
@@ -85,21 +86,28 @@ std::size_t ConnectionSet::bytes_max() const {
                   MemoryBudget::process().share(MemoryUse::kConnections));
 }
 
-bool ConnectionSet::has_room() const {
-  return context_.services.reserved_bytes() <= bytes_max() / kReservedPart;
+std::size_t ConnectionSet::room_bytes(RequestKind kind) const {
+  return bytes_max() / (kind == RequestKind::kProduce ? kProducePart : kOtherPart);
+}
+
+bool ConnectionSet::has_room(RequestKind kind) const {
+  return context_.services.reserved_bytes(kind) <= room_bytes(kind);
 }
 
 bool ConnectionSet::ask_for_room(Connection& connection) {
-  if (waiting_.empty() && has_room()) {
+  const RequestKind kind = connection.request_kind();
+  if (waiting_[kind].empty() && has_room(kind)) {
     return true;
   }
-  waiting_.push_back(&connection);
+  waiting_[kind].push_back(&connection);
   return false;
 }
 
 void ConnectionSet::admit_waiting() {
-  for (; !waiting_.empty() && has_room(); waiting_.pop_front()) {
-    waiting_.front()->admit();
+  for (auto& [kind, queue] : waiting_) {
+    for (; !queue.empty() && has_room(kind); queue.pop_front()) {
+      queue.front()->admit();
+    }
   }
 }
 
@@ -108,7 +116,8 @@ void ConnectionSet::close_stalled_reservations() {
   const MonotonicTime stalled_before = context_.clock.monotonic() - kStallMin;
   for (const std::shared_ptr<Connection>& connection : snapshot()) {
     const std::optional<MonotonicTime> since = connection->awaits_client_since();
-    if (!waiting_.empty() && connection->has_reservation() && since && *since < stalled_before) {
+    if (connection->has_reservation() && !waiting_[connection->request_kind()].empty() && since &&
+        *since < stalled_before) {
       connection->close("its request stalled while others waited for memory");
     }
   }
@@ -119,9 +128,11 @@ void ConnectionSet::close_stalled_reservations() {
 // often holds no more than a healthy one. The largest holder does not count, so that the largest
 // permitted response fits any budget.
 std::shared_ptr<Connection> ConnectionSet::next_to_close_for_memory() const {
-  const std::size_t reserved = context_.services.reserved_bytes();
-  const std::size_t limit =
-      bytes_max() + reserved - std::min(reserved, bytes_max() / kReservedPart);
+  std::size_t limit = bytes_max();
+  for (const RequestKind kind : {RequestKind::kProduce, RequestKind::kOther}) {
+    const std::size_t reserved = context_.services.reserved_bytes(kind);
+    limit += reserved - std::min(reserved, room_bytes(kind));
+  }
   if (charge_.bytes() <= limit) {
     return nullptr;
   }
@@ -159,7 +170,7 @@ void ConnectionSet::on_closed(Connection& connection, std::string_view reason) {
     report_drop(connection.peer(), reason);
   }
   if (connection.awaits_room()) {
-    std::erase(waiting_, &connection);
+    std::erase(waiting_[connection.request_kind()], &connection);
   }
   admit_waiting();
 }
@@ -204,9 +215,7 @@ void ConnectionSet::schedule_sweep() {
       connection->close_if_expired(now);
     }
     admit_waiting();  // the request of a closed connection ends without a notice
-    if (!waiting_.empty()) {
-      close_stalled_reservations();
-    }
+    close_stalled_reservations();
     schedule_sweep();
   });
 }

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <deque>
+#include <map>
 #include <memory>
 #include <unordered_map>
 #include <vector>
@@ -14,8 +15,8 @@
 namespace weir::log {
 
 // Owns the open connections and enforces the limits that concern all of them.
-// Bounds: large requests are admitted in turn while they take less than a quarter of the memory of
-// all connections. The last one may exceed that, so that a request of any permitted size fits.
+// Bounds: large requests of each kind are admitted in turn while they take less than their part of
+// the memory of all connections. The last one may exceed that, so that any permitted size fits.
 // Threading: confined to the loop's thread, except for collect() and is_drained().
 class ConnectionSet final : private Connection::Owner {
  public:
@@ -39,7 +40,8 @@ class ConnectionSet final : private Connection::Owner {
   bool ask_for_room(Connection& connection) override;
   // The memory of all connections: weir.server.buffer.bytes, or their share of the budget.
   std::size_t bytes_max() const;
-  bool has_room() const;
+  std::size_t room_bytes(RequestKind kind) const;
+  bool has_room(RequestKind kind) const;
   void admit_waiting();
   void close_stalled_reservations();
   std::shared_ptr<Connection> next_to_close_for_memory() const;
@@ -50,7 +52,7 @@ class ConnectionSet final : private Connection::Owner {
   const Connection::Context context_;
   const std::size_t connections_max_;
   std::unordered_map<const Connection*, std::shared_ptr<Connection>> open_;
-  std::deque<Connection*> waiting_;  // for room; each is in open_
+  std::map<RequestKind, std::deque<Connection*>> waiting_;  // for room; each is in open_
   // Counted separately, so that network clients cannot lock out local processes.
   std::atomic<std::size_t> network_count_{0};
   std::atomic<std::size_t> attached_count_{0};

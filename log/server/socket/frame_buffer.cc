@@ -10,35 +10,53 @@
 namespace weir::log {
 namespace {
 
+constexpr std::size_t kSizeBytes = 4;
+constexpr std::size_t kTypeBytes = 2;
 constexpr std::size_t kFirstFrameCapacity = 64U << 10U;
 // Large, so that little of a frame is copied. Pages are not resident until bytes arrive.
 constexpr std::size_t kFrameGrowth = 16;
 
 }  // namespace
 
+bool FrameBuffer::awaits_type() const {
+  return size_ > kTypeBytes && received_bytes() < prefix_.size();
+}
+
+std::optional<std::int16_t> FrameBuffer::type() const {
+  if (size_ <= kTypeBytes || awaits_type()) {
+    return std::nullopt;
+  }
+  return load_be<std::int16_t>(prefix_.data() + kSizeBytes);
+}
+
 std::span<char> FrameBuffer::space() {
-  if (size_ == 0) {
-    return std::span<char>(prefix_).subspan(prefix_bytes_);
+  if (size_ == 0 || awaits_type()) {
+    return {prefix_.data() + prefix_bytes_,
+            (size_ == 0 ? kSizeBytes : prefix_.size()) - prefix_bytes_};
   }
   const std::size_t filled = body_.size();
   if (filled == body_.capacity()) {
     SharedBytes larger = SharedBytes::allocate(
         trusts_sizes_ ? size_
                       : std::min(size_, std::max(kFirstFrameCapacity, filled * kFrameGrowth)));
-    std::copy_n(body_.data(), filled, larger.data());
-    larger.resize(filled);
+    const ByteView received =
+        filled > 0 ? body_.view()
+                   : ByteView(prefix_.data() + kSizeBytes, prefix_bytes_ - kSizeBytes);
+    std::ranges::copy(received, larger.data());
+    larger.resize(received.size());
+    prefix_bytes_ = kSizeBytes;
     body_ = std::move(larger);
   }
-  return {body_.data() + filled, std::min(size_, body_.capacity()) - filled};
+  return {body_.data() + body_.size(), std::min(size_, body_.capacity()) - body_.size()};
 }
 
 Status FrameBuffer::commit(std::size_t count, std::size_t size_max, std::string_view setting) {
-  if (size_ > 0) {
+  if (size_ > 0 && !awaits_type()) {
     body_.resize(body_.size() + count);
     return {};
   }
   prefix_bytes_ += count;
-  if (prefix_bytes_ < prefix_.size()) {
+  if (prefix_bytes_ != kSizeBytes) {
     return {};
   }
   const std::size_t size = load_be<std::uint32_t>(prefix_.data());

@@ -5,6 +5,8 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <span>
 
 namespace weir::log {
@@ -21,8 +23,10 @@ class FrameBuffer {
   // From now on a frame is allocated whole when its size is known, so that none of it is copied.
   void trust_sizes() { trusts_sizes_ = true; }
 
-  // Without its prefix. 0 until that is complete.
+  // Without its size. 0 until that has arrived.
   std::size_t frame_bytes() const { return size_; }
+  // The first two bytes of a longer frame, which arrive before its buffer is allocated.
+  std::optional<std::int16_t> type() const;
   std::size_t received_bytes() const { return prefix_bytes_ + body_.size(); }
   std::size_t allocated_bytes() const { return body_.capacity(); }
   bool is_complete() const { return size_ > 0 && body_.size() == size_; }
@@ -30,9 +34,11 @@ class FrameBuffer {
   SharedSlice take();
 
  private:
-  std::array<char, 4> prefix_{};
+  bool awaits_type() const;
+
+  std::array<char, 6> prefix_{};  // the size and the type
   std::size_t prefix_bytes_ = 0;
-  std::size_t size_ = 0;  // 0 until the prefix is complete
+  std::size_t size_ = 0;  // 0 until it has arrived
   SharedBytes body_;
   bool trusts_sizes_ = false;
 };

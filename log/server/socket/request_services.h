@@ -6,9 +6,13 @@
 #include "log/server/socket/server_config.h"
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 
 namespace weir::log {
+
+// Each kind of large request has its own room, because Produce can hold it while a follower stalls.
+enum class RequestKind : std::uint8_t { kProduce, kOther };
 
 // What connections hand their requests to, with the threads that may block. The broker and its
 // threads start on first use, because most processes that hold a directory never get a client.
@@ -21,7 +25,9 @@ class RequestServices {
   Broker& broker();
   // Bytes of the large requests that are being read, and of those among them that are Produce
   // requests and have been neither answered nor dropped. Thread-safe.
-  std::atomic<std::size_t>& reserved_bytes() { return reserved_bytes_; }
+  std::atomic<std::size_t>& reserved_bytes(RequestKind kind) {
+    return kind == RequestKind::kProduce ? produce_bytes_ : other_bytes_;
+  }
   // Bytes of all other requests that the broker has neither answered nor dropped. Thread-safe.
   std::atomic<std::size_t>& submitted_bytes() { return submitted_bytes_; }
   ClientThrottle new_throttle(std::string_view principal);
@@ -36,7 +42,8 @@ class RequestServices {
   LogDirectory& directory_;
   const ServerConfig& config_;
   // These outlive the broker and its threads.
-  std::atomic<std::size_t> reserved_bytes_{0};
+  std::atomic<std::size_t> produce_bytes_{0};
+  std::atomic<std::size_t> other_bytes_{0};
   std::atomic<std::size_t> submitted_bytes_{0};
   QuotaBuckets quotas_;
   bool has_caught_up_ = false;  // confined to the SASL executor

@@ -199,6 +199,34 @@ TEST_F(ServerConnection, ReadsLargeRequestsInTurnAndSmallOnesAtOnce) {
   }
 }
 
+TEST_F(ServerConnection, OnlyProducersWaitBehindProducers) {
+  static weir::testing::ManualClock clock;  // outlives the log
+  open_with(clock);
+  const std::string address =
+      serve({{"socket.request.max.bytes", "10000"}, {"weir.server.buffer.bytes", "20000"}});
+  const RawClient other(address);
+  const std::string produce =
+      request_bytes(produce_request(first_batch(other, std::string(6'000, 'x')), -1), 3);
+  const RawClient holding(address);
+  holding.send(produce.substr(0, 100));
+  await_reads(address);
+  const RawClient waiting(address);
+  waiting.send(produce);
+  // The first byte of its API key is that of Produce.
+  const std::string request = padded_request(10'000);
+  other.send(request.substr(0, 5));
+  await_reads(address);
+  other.send(request.substr(5));
+  EXPECT_TRUE(other.receive().has_value());
+
+  holding.send(produce.substr(100));
+  int offset = 0;
+  for (const RawClient* producer : {&holding, &waiting}) {
+    const auto response = producer->receive<protocol::ProduceResponse>(3);
+    EXPECT_EQ(response.responses.at(0).partition_responses.at(0).base_offset, ++offset);
+  }
+}
+
 TEST_F(ServerConnection, ClosesAStalledOrTricklingRequestThatOthersWaitFor) {
   static weir::testing::ManualClock clock;  // outlives the log
   open_with(clock);
