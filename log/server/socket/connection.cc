@@ -116,7 +116,7 @@ RequestKind Connection::request_kind() const {
 void Connection::reserve() {
   reservation_ = std::make_shared<RequestCharge>(context_.services.reserved_bytes(request_kind()),
                                                  request_.frame_bytes());
-  reserved_at_ = last_received_ = context_.clock.monotonic();
+  last_received_ = context_.clock.monotonic();
 }
 
 void Connection::keep_members() {
@@ -182,9 +182,9 @@ std::optional<MonotonicTime> Connection::awaits_client_since() const {
   if (request_.allocated_bytes() == 0 || request_.is_complete()) {
     return std::nullopt;
   }
-  const bool is_overdue = has_reservation() &&
-                          context_.clock.monotonic() - reserved_at_ > context_.limits.stall_timeout;
-  return is_overdue ? reserved_at_ : last_received_;
+  const bool is_overdue = has_reservation() && context_.clock.monotonic() - body_started_at_ >
+                                                   context_.limits.stall_timeout;
+  return is_overdue ? body_started_at_ : last_received_;
 }
 
 void Connection::advance_later() {
@@ -247,6 +247,9 @@ Status Connection::receive() {
     if (request_.is_complete() || has_input_ended_ || !may_read()) {
       return {};
     }
+    if (request_.allocated_bytes() == 0) {
+      body_started_at_ = context_.clock.monotonic();
+    }
     const Result<std::size_t> count = stream_->read(request_.space());
     if (!count.ok()) {
       has_input_ended_ = true;
@@ -256,6 +259,7 @@ Status Connection::receive() {
       return {};
     }
     last_received_ = context_.clock.monotonic();
+    size_received_at_ = request_.frame_bytes() == 0 ? last_received_ : size_received_at_;
     const ConnectionLimits& limits = context_.limits;
     WEIR_TRY(
         sasl_ != nullptr
@@ -358,7 +362,8 @@ Status Connection::dispatch(const SharedSlice& frame) {
     dispatch_to_sasl(responses_.reserve(frame.bytes.size()), frame);
     return {};
   }
-  if (identity_ && last_received_ > session_end_) {
+  // The time that the body waited in the socket does not count, but the time to send it does.
+  if (identity_ && size_received_at_ + (last_received_ - body_started_at_) > session_end_) {
     return Error(Errc::kUnauthorized,
                  "the client did not re-authenticate within connections.max.reauth.ms");
   }

@@ -115,7 +115,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   MonotonicTime session_end_{};
   FrameBuffer request_;
   std::shared_ptr<RequestCharge> reservation_;  // of request_; passes to the broker's callback
-  MonotonicTime reserved_at_{};
+  MonotonicTime size_received_at_{};
+  MonotonicTime body_started_at_{};  // when request_ got its buffer
   ResponseQueue responses_;
   // The unanswered request, other than Produce, that later ones wait for.
   std::optional<ResponseQueue::Ticket> barrier_;

@@ -41,11 +41,12 @@ class Renewal : public net_testing::ServedLog {
     log_.reset();
   }
 
-  void serve_sasl(const char* lifetime_ms) {
-    address_ = serve({{"listeners", "SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0"},
-                      {"weir.sasl.users.file", users_},
-                      {"connection.failed.authentication.delay.ms", "0"},
-                      {"connections.max.reauth.ms", lifetime_ms}});
+  void serve_sasl(const char* lifetime_ms, Properties properties = {}) {
+    properties.insert({{"listeners", "SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0"},
+                       {"weir.sasl.users.file", users_},
+                       {"connection.failed.authentication.delay.ms", "0"},
+                       {"connections.max.reauth.ms", lifetime_ms}});
+    address_ = serve(properties);
   }
   // The session's lifetime, or the negated error code.
   static std::int64_t log_in(const RawClient& client, const SaslCredentials& credentials) {
@@ -157,6 +158,30 @@ TEST_F(Renewal, ASessionEndsUnlessTheClientAuthenticatesAgain) {
   clock_.advance(seconds(61));
   EXPECT_FALSE(client.is_served());
   EXPECT_TRUE(logs("connections.max.reauth.ms"));
+}
+
+TEST_F(Renewal, ASessionCoversARequestThatWaitedForMemoryButNotOneThatWasSentSlowly) {
+  serve_sasl("10000",
+             {{"socket.request.max.bytes", "10000"}, {"weir.server.buffer.bytes", "20000"}});
+  const std::string request =
+      net_testing::request_bytes(protocol::DescribeGroupsRequest{{std::string(9'000, 'g')}}, 0);
+  const RawClient slow(address_);
+  const RawClient waiting(address_);
+  EXPECT_EQ(log_in(slow, alice_), 10'000);
+  EXPECT_EQ(log_in(waiting, alice_), 10'000);
+  const auto send_now = [this](const RawClient& client, std::string_view bytes) {
+    client.send(bytes);
+    EXPECT_TRUE(RawClient(server_->addresses().back()).is_served());  // so they were noticed
+  };
+  clock_.advance(std::chrono::milliseconds(9'900));
+  send_now(slow, request.substr(0, 100));
+  send_now(waiting, request);
+  clock_.advance(std::chrono::milliseconds(200));
+  slow.send(request.substr(100));
+
+  EXPECT_EQ(slow.receive(), std::nullopt);
+  EXPECT_TRUE(waiting.receive().has_value());
+  EXPECT_FALSE(waiting.is_served());
 }
 
 TEST_F(Renewal, AReauthenticationKeepsTheIdentityAndChecksThePassword) {
