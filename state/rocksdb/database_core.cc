@@ -8,14 +8,18 @@
 
 #include <fmt/core.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/metadata.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
 #include <tbb/info.h>
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <cstdarg>
 #include <cstdio>
+#include <iterator>
+#include <span>
 #include <sys/resource.h>
 #include <utility>
 
@@ -104,6 +108,63 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   return options;
 }
 
+// RocksDB 7.8 sizes the levels downward from the first one that has files, and never empties that.
+// If it is too high for the data, as releases up to 0.4 left it, rows settle above the last level,
+// which keeps their old versions for good.
+bool has_surplus_levels(const rocksdb::ColumnFamilyMetaData& family,
+                        const rocksdb::Options& options) {
+  const auto levels = std::span(family.levels).subspan(1);
+  const auto first = std::ranges::find_if(levels, [](const auto& level) { return level.size > 0; });
+  const auto levels_below = levels.end() - first - 1;
+  const auto largest = std::ranges::max_element(levels, {}, &rocksdb::LevelMetaData::size);
+  // Half of the size at which RocksDB would begin to use the first level.
+  return levels_below > 0 &&
+         static_cast<double>(largest->size) <
+             static_cast<double>(options.max_bytes_for_level_base) / 2 *
+                 std::pow(options.max_bytes_for_level_multiplier, levels_below - 1);
+}
+
+// CompactRange() would stop at the lowest level that has files.
+rocksdb::Status compact_into_last_level(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* handle) {
+  db.PauseBackgroundWork().PermitUncheckedError();  // neither this nor its end can fail
+  rocksdb::ColumnFamilyMetaData family;
+  db.GetColumnFamilyMetaData(handle, &family);
+  std::vector<std::string> names;
+  for (const rocksdb::LevelMetaData& level : family.levels) {
+    std::ranges::transform(level.files, std::back_inserter(names), &rocksdb::SstFileMetaData::name);
+  }
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kNoCompression;
+  options.output_file_size_limit = db.GetOptions(handle).target_file_size_base;
+  rocksdb::Status compacted = db.CompactFiles(options, handle, names, family.levels.back().level);
+  db.ContinueBackgroundWork().PermitUncheckedError();
+  return compacted;
+}
+
+// Without room for a copy, the family works as it is, and the next opening tries again.
+void remove_surplus_levels(DatabaseCore& core, const std::string& name, weir::FileSystem& files,
+                           const std::string& path) {
+  const std::shared_ptr<FamilyHandle> handle = core.family(name);
+  rocksdb::ColumnFamilyMetaData family;
+  core.db().GetColumnFamilyMetaData(handle->get(), &family);
+  if (!has_surplus_levels(family, core.options())) {
+    return;
+  }
+  if (const Result<DiskSpace> space = files.disk_space(path);
+      space.ok() && space->available_bytes < family.size) {
+    WEIR_WARN(
+        "a checkpoint keeps outdated rows until a start finds room to compact it store={} "
+        "path={} needed_bytes={}",
+        name, path, family.size);
+  } else if (const rocksdb::Status done = compact_into_last_level(core.db(), handle->get());
+             !done.ok()) {
+    WEIR_WARN(
+        "compacting a checkpoint failed; the next start tries again store={} path={} "
+        "error=\"{}\"",
+        name, path, done.ToString());
+  }
+}
+
 }  // namespace
 
 DatabaseCore::DatabaseCore(weir::FileSystem& files, std::string path,
@@ -131,6 +192,11 @@ Result<std::unique_ptr<DatabaseCore>> DatabaseCore::open(
   }
   if (const Status opened = core->open_database(settings.read_only); !opened.ok()) {
     return with_recovery_advice(with_space_advice(opened.error(), files, path, 0), path);
+  }
+  if (!settings.read_only) {
+    for (const std::string& name : core->family_names()) {
+      remove_surplus_levels(*core, name, files, path);
+    }
   }
   return core;
 }

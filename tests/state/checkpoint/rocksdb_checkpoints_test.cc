@@ -1,9 +1,13 @@
+#include "state/rocksdb/file_system_adapter.h"
+#include "state/rocksdb/key_format.h"
+#include "state/rocksdb/status_mapping.h"
 #include "tests/state/store/changelog_sink.h"
 
 #include <weir/runtime/testing/memory_file_system.h>
 #include <weir/state/checkpoint_store.h>
 
 #include <gtest/gtest.h>
+#include <rocksdb/db.h>
 
 #include <algorithm>
 #include <atomic>
@@ -162,6 +166,56 @@ TEST(RocksDbCheckpoints, UpdatesAllRowsOnADiskOfTwiceTheirSize) {
   }
   for (int row = 0; row < 4'000; row += 7) {
     ASSERT_EQ(store->get(std::to_string(10'000 + row)).value(), std::string(6'000, 'c'));
+  }
+}
+
+// Adds a run of `rows` values of 1,000 bytes to a level, as the compactions of releases to 0.4 did.
+void write_run(FileSystem& files, int level, int rows, char fill) {
+  const auto env = rocksdb::NewCompositeEnv(std::make_shared<FileSystemAdapter>(files));
+  rocksdb::Options options;
+  options.env = env.get();
+  options.create_if_missing = options.create_missing_column_families = true;
+  options.disable_auto_compactions = true;
+#if ROCKSDB_MAJOR < 10
+  options.fail_if_options_file_error = false;
+#endif
+  options.level_compaction_dynamic_level_bytes = false;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, "state", {{"default", options}, {"counts-0", options}},
+                                &handles, &opened)
+                  .ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  for (int row = 0; row < rows; ++row) {
+    EXPECT_TRUE(
+        db->Put({}, handles[1], stored_key(std::to_string(row)), std::string(1'000, fill)).ok());
+  }
+  EXPECT_TRUE(db->Flush({}, handles[1]).ok());
+  rocksdb::ColumnFamilyMetaData family;
+  db->GetColumnFamilyMetaData(handles[1], &family);
+  rocksdb::CompactionOptions plain;
+  plain.compression = rocksdb::kNoCompression;
+  EXPECT_TRUE(db->CompactFiles(plain, handles[1], {family.levels[0].files.at(0).name}, level).ok());
+  for (rocksdb::ColumnFamilyHandle* handle : handles) {
+    EXPECT_TRUE(db->DestroyColumnFamilyHandle(handle).ok());
+  }
+}
+
+TEST(RocksDbCheckpoints, DropsTheOutdatedRowsOfAnOlderReleaseOnceThereIsRoom) {
+  for (const int oldest_level : {6, 3}) {
+    MemoryFileSystem files;
+    write_run(files, oldest_level, 2'000, 'a');
+    write_run(files, oldest_level - 1, 2'000, 'b');
+    write_run(files, 1, 1, 'c');
+    for (const std::uint64_t free_bytes : {100'000U, 10'000'000U}) {
+      files.set_capacity(directory_bytes(files, "state") + free_bytes);
+      const auto owner = open(files);
+      ASSERT_NE(owner, nullptr);
+      const auto store = owner->open_store("counts-0").value();
+      EXPECT_EQ(store->get("0").value(), std::string(1'000, 'c'));
+      EXPECT_EQ(store->get("1999").value(), std::string(1'000, 'b'));
+    }
+    EXPECT_LT(directory_bytes(files, "state"), 2'500'000U) << oldest_level;
   }
 }
 
