@@ -28,7 +28,11 @@ std::optional<PartitionId> InputGrowth::Topic::missed_home(ByteView key,
     if (place == partition) {
       return std::nullopt;
     }
-    if (!home.has_value() && place.value() % families == partition.value() % families) {
+    // With more tasks than parents, the new partition can be in another family.
+    const auto is_related = [&](std::int32_t count) {
+      return place.value() % count == partition.value() % count;
+    };
+    if (!home.has_value() && (is_related(families) || (step && hash && is_related(step->from)))) {
       home = place;
     }
   }
@@ -90,7 +94,10 @@ bool InputGrowth::observe(const TopicDescription& found, Entry& entry) {
           found.name);
     }
   }
-  return found.partitions > topic.partitions || !entry.is_described || entry.is_in_progress;
+  // Producers can miss a growth that is older than the tasks.
+  const bool lacks_step = grows_in_order && !topic.hash && found.config.contains(kGrowthSetting);
+  return found.partitions > topic.partitions || !entry.is_described || entry.is_in_progress ||
+         lacks_step;
 }
 
 Result<GrownTopic> InputGrowth::describe(const std::string& name) {

@@ -12,7 +12,7 @@ Status MisplacedKeys::update(const TopicPartition& partition, const InputGrowth:
                              std::optional<Check>& check) const {
   const std::int32_t number = partition.partition.value();
   const std::int32_t parents = topic.step ? topic.step->from : topic.partitions / 2;
-  if (topic.partitions <= topic.families || number >= parents) {
+  if ((topic.partitions <= topic.families && !topic.step) || number >= parents) {
     check.reset();
   } else if (topic.step.has_value()) {
     const std::vector<Offset>& cuts = topic.step->cuts;
@@ -61,12 +61,15 @@ std::uint64_t MisplacedKeys::count(const TopicPartition& partition,
     ++misplaced;
     if (core_.now() >= next_warning_) {
       next_warning_ = core_.now() + kWarningInterval;
+      const std::int32_t tasks = check.topic.families;
       WEIR_WARN(
-          "{} an earlier partition count; its records reach their key's state, but may be out of "
-          "order. Restart it or lower its metadata.max.age.ms application={} partition={} "
-          "offset={}",
+          "{} an earlier partition count; its records {}. Restart it or lower its "
+          "metadata.max.age.ms application={} partition={} offset={}",
           is_below_cut ? "unless its timestamps are out of order, a producer has kept using"
                        : "a producer still uses",
+          home->value() % tasks == partition.partition.value() % tasks
+              ? "reach their key's state, but may be out of order"
+              : "reach another task than the other records of their key, and not its state",
           core_.options().application_id, partition.to_string(), record.offset.value());
     }
   }

@@ -47,8 +47,10 @@ Status FamilySource::assign(std::vector<TopicPartition> partitions) {
       members_.insert(std::move(kept));
     } else {
       const TopicPartition lead = group_.lead_of(partition);
-      members_.emplace(partition,
-                       Member{.name = partition, .lead = lead, .is_gated = partition != lead});
+      members_.emplace(partition, Member{.name = partition,
+                                         .lead = lead,
+                                         .is_gated = partition != lead,
+                                         .seal = find_seal(partition)});
     }
     Member& member = members_.at(partition);
     member.index = static_cast<std::uint32_t>(assigned_.size());
@@ -69,6 +71,26 @@ Status FamilySource::assign(std::vector<TopicPartition> partitions) {
   awaited_.clear();
   publish_waits(shared_.clock.monotonic());
   return source_->assign(std::move(partitions));
+}
+
+// The check only warns, so it is left out if the log does not answer.
+std::optional<FamilySource::Seal> FamilySource::find_seal(const TopicPartition& partition) const {
+  Result<TopicDescription> topic = log_.admin().describe_topic(partition.topic);
+  if (!topic.ok()) {
+    return std::nullopt;
+  }
+  const std::optional<KeyHash> hash = parse_key_hash(topic->config[kKeyHashSetting]);
+  const Result<TopicGrowth> growth = TopicGrowth::parse(topic->config[kGrowthSetting]);
+  if (!hash || !growth.ok() || growth->steps.empty()) {
+    return std::nullopt;
+  }
+  const GrowthStep& step = growth->steps.back();
+  const FamilyLayout& layout = group_.layout(partition.topic);
+  const auto parent = static_cast<std::size_t>(partition.partition.value());
+  if (parent >= step.cuts.size() || layout.has_gated() || layout.families != step.to) {
+    return std::nullopt;
+  }
+  return Seal{*hash, step.to, step.cuts[parent]};
 }
 
 // Requires: it was called for the lead.
@@ -332,6 +354,11 @@ bool FamilySource::is_stale(const Member& member, const RecordView& record,
                             std::vector<KeyHash>& hashes) const {
   const FamilyLayout& layout = group_.layout(member.name.topic);
   const PartitionId partition = member.name.partition;
+  if (const std::optional<Seal>& seal = member.seal;
+      seal && record.offset >= seal->cut && layout.partitions % seal->partitions == 0 &&
+      place_key(seal->hash, record.key.view(), seal->partitions) != partition) {
+    return true;
+  }
   const auto is_before = [&](const GrowthCut& cut) {
     return cut.parent == partition && (cut.offset == kNoOffset || record.offset < cut.offset);
   };
@@ -402,7 +429,7 @@ Result<std::vector<RecordBlock>> FamilySource::poll(Duration timeout) {
     }
     Member& member = *assigned_[block.assignment];
     member.fetched = block.records.back().offset.next();
-    if (member.turns != nullptr || group_.layout(member.name.topic).has_gated()) {
+    if (member.turns != nullptr || member.seal || group_.layout(member.name.topic).has_gated()) {
       count_stale(member, block);
     }
   }

@@ -73,6 +73,12 @@ class FamilySource final : public RecordSource {
     RecordBlock block;
     SessionTurns::Needs needs;
   };
+  // From `cut` on, `hash` should place the keys of a parent among `partitions` or a multiple.
+  struct Seal {
+    KeyHash hash = KeyHash::kMurmur2;
+    std::int32_t partitions = 0;
+    Offset cut;
+  };
   struct Member {
     TopicPartition name;
     TopicPartition lead;
@@ -87,12 +93,14 @@ class FamilySource final : public RecordSource {
     Offset fetched = kNoOffset;  // the end of its last record
     std::optional<MonotonicTime> waiting_since = {};
     MonotonicTime next_notice{};
+    std::optional<Seal> seal = {};  // if a growth has moved keys from it to other families
   };
   struct Known {
     CommittedOffset offset;
     Origin origin = Origin::kCommit;
   };
 
+  std::optional<Seal> find_seal(const TopicPartition& partition) const;
   void start_turns(Member& member);
   void update_pause(Member& member);
   Offset finished(const Member& child, PartitionId ancestor) const;

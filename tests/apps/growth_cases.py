@@ -14,6 +14,7 @@ from mirror_cases import java_partition
 from nodes import Nodes
 from raw_client import RawClient, string
 from session_fleet import AT_LEAST_ONCE, EXACTLY_ONCE
+from support import TIMEOUT
 
 Mode = tuple[str, str]
 Scenario = Callable[[GrowthFleet], None]
@@ -68,6 +69,25 @@ def split_tasks(fleet: GrowthFleet) -> None:
     counts = [fleet.rows("topic", "describe", topic)[0]["partitions"]
               for topic in (fleet.input, fleet.application + "-history-changelog")]
     assert len(counts[0]) == len(counts[1]), "the application has kept its tasks"
+
+
+def a_stale_record_in_another_task_is_reported(fleet: GrowthFleet) -> None:
+    """The inputs grow while they are empty, so each partition gets its own task."""
+    for topic in (fleet.input, fleet.right):
+        fleet.grow(topic, 8)
+    start_and_catch_up(fleet)
+    key = next(key for key in map("stale{}".format, itertools.count()) if java_partition(key, 8) >= 4)
+
+    def send(count: int) -> None:
+        fleet.weir("produce", fleet.input, "--key-separator", "=", "--partition", str(java_partition(key, count)),
+                   stdin=f"{key}=0\n")
+
+    send(4)
+    fleet.await_log("p", "earlier partition count; its records reach another task")
+    fleet.await_log("a", "a producer still uses an earlier partition count")
+    send(8)
+    assert fleet.processes["p"].wait(TIMEOUT) != 0
+    assert "A key must stay in one partition" in fleet.log("p")
 
 
 def keys_placed_by_crc32_keep_their_order(fleet: GrowthFleet) -> None:

@@ -33,6 +33,9 @@ class Cluster(LogCase):
                                           cases.LANES, cases.PROCESSOR], strict=True))
         self.run_cases(self.start().bootstrap, list(itertools.product(cases.SCENARIOS, cases.MODES)) if FULL else rows)
 
+    def test_a_stale_record_in_another_task_is_reported(self) -> None:
+        self.run_case(self.start().bootstrap, cases.a_stale_record_in_another_task_is_reported, cases.PROCESSOR)
+
     @unittest.skipUnless(FULL, "needs WEIR_TEST_FULL=1")
     def test_nodes_and_instances_crash(self) -> None:
         nodes = self.start()
