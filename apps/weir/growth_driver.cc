@@ -22,15 +22,21 @@ constexpr Duration kGrowthPoll = std::chrono::milliseconds(20);
 constexpr auto kSealedGrowthMax = std::chrono::minutes(2);
 
 // Returns false if the log does not support the setting.
-Result<bool> set_key_hash(Backend& log, const GrowthRequest& request) {
+Result<bool> set_key_hash(Backend& log, const GrowthRequest& request, bool was_order_optional) {
   if (log.is_shared()) {
     WEIR_TRY_ASSIGN(const auto known, log.admin().topic_settings(request.topic));
     if (std::ranges::count(known, kKeyHashSetting, &TopicSetting::name) == 0) {
       return false;
     }
   }
-  const Status set = log.admin().alter_topic(
-      request.topic, {{kKeyHashSetting, std::string(name_of(request.hash))}}, {});
+  TopicConfig settings{{kKeyHashSetting, std::string(name_of(request.hash))}};
+  std::vector<std::string> removed;
+  if (request.is_order_optional) {
+    settings["weir.ordered"] = "false";
+  } else if (was_order_optional) {
+    removed.emplace_back("weir.ordered");
+  }
+  const Status set = log.admin().alter_topic(request.topic, settings, removed);
   if (!set.ok() && set.error().code() != Errc::kInvalidConfig &&
       set.error().code() != Errc::kUnsupported) {
     return set.error();
@@ -128,8 +134,10 @@ Status grow_in_order(Backend& log, const GrowthRequest& request, const GrowthLis
     earlier.hash = record->hash;
     WEIR_TRY(grow_watched(log, earlier, listener));
   }
-  if (topic.partitions < request.partitions && hash != request.hash) {
-    WEIR_TRY_ASSIGN(const bool is_set, set_key_hash(log, request));
+  const bool was_order_optional = topic.config["weir.ordered"] == "false";
+  if (topic.partitions < request.partitions &&
+      (hash != request.hash || was_order_optional != request.is_order_optional)) {
+    WEIR_TRY_ASSIGN(const bool is_set, set_key_hash(log, request, was_order_optional));
     if (!is_set && hash) {
       return Error(
           Errc::kInvalidConfig,

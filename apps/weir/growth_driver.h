@@ -16,6 +16,8 @@ struct GrowthRequest {
   Duration quiet = std::chrono::seconds(30);
   // The time for running applications, which cache a topic's description, to see a change.
   Duration notice = std::chrono::milliseconds(1500);
+  // The user has not asked for order, so a later growth may give it up (weir.ordered=false).
+  bool is_order_optional = false;
 };
 
 enum class GrowthMethod : std::uint8_t {

@@ -191,16 +191,35 @@ Status grow_by_hash(LogHandle& log, GrowthRequest request) {
   return {};
 }
 
+void warn_of_moved_keys(const std::string& name) {
+  say("{0}: warning: keys of topic {1} now belong to other partitions, and running producers "
+      "use the old count until they refresh their metadata; restart them. If an application with "
+      "state then stops, start it with weir.upgrade.accept=repartition:{1}. `weir topic grow` adds "
+      "partitions and keeps the keys in order\n",
+      kProgram, name);
+}
+
 Status add_partitions(LogHandle& log, const std::string& name, std::int32_t partitions,
                       OrderedGrowth ordered) {
   WEIR_TRY_ASSIGN(TopicDescription topic, log.admin().describe_topic(name));
-  if (const auto hash = partitions > topic.partitions
-                            ? key_hash_for_growth(log.backend(), topic, partitions)
-                            : std::nullopt) {
-    Status grown = grow_by_hash(log, {name, partitions, *hash});
+  const auto hash = partitions > topic.partitions
+                        ? key_hash_for_growth(log.backend(), topic, partitions)
+                        : std::nullopt;
+  const bool has_hash = topic.config.contains(weir::internal::kKeyHashSetting);
+  const std::string demand = topic.config["weir.ordered"];
+  const bool is_order_optional = demand == "false" || (!has_hash && demand.empty());
+  if (hash && (!is_order_optional || partitions % topic.partitions == 0)) {
+    Status grown = grow_by_hash(log, {.topic = name,
+                                      .partitions = partitions,
+                                      .hash = *hash,
+                                      .is_order_optional = is_order_optional});
+    // The log removes the hash if it has no room for the cuts.
+    if (const auto after = weir::internal::describe_growth(log.backend(), name);
+        grown.ok() && after.ok() && !after->hash) {
+      warn_of_moved_keys(name);
+    }
     // The permission to add partitions does not include that to record the cuts.
-    if (grown.ok() || grown.error().code() != Errc::kUnauthorized ||
-        topic.config.contains(weir::internal::kKeyHashSetting)) {
+    if (grown.ok() || grown.error().code() != Errc::kUnauthorized || has_hash) {
       return grown;
     }
   }
@@ -210,16 +229,12 @@ Status add_partitions(LogHandle& log, const std::string& name, std::int32_t part
   Status grown = log.admin().grow_topic(name, partitions, ordered);
   set_log_level(level);
   if (!grown.ok()) {
-    if (topic.config["weir.ordered"] == "true" && partitions > topic.partitions) {
+    if (demand == "true" && partitions > topic.partitions) {
       say("{}: `weir topic grow` adds partitions and keeps the keys in order\n", kProgram);
     }
     return grown;
   }
-  say("{0}: warning: keys of topic {1} now belong to other partitions, and running producers "
-      "use the old count until they refresh their metadata; restart them. If an application with "
-      "state then stops, start it with weir.upgrade.accept=repartition:{1}. `weir topic grow` adds "
-      "partitions and keeps the keys in order\n",
-      kProgram, name);
+  warn_of_moved_keys(name);
   return {};
 }
 

@@ -23,6 +23,47 @@ Error growth_refusal(const TopicImage& topic, std::int32_t partitions, std::stri
                            topic.partitions, partitions, why));
 }
 
+// Why the topic cannot grow in order now; empty if it can.
+std::string obstacle_to_order(const weir::internal::TopicGrowth& growth, std::int32_t present,
+                              std::int32_t partitions) {
+  // Kafka's protocol limits the value of a setting to 32,767 bytes.
+  constexpr std::size_t kTextBytesMax = 32'700;
+  constexpr std::size_t kCutBytesMax = 20;
+  if (growth.is_in_progress()) {
+    return "its previous growth is still in progress; retry when weir.growth shows its cuts";
+  }
+  if (partitions % present != 0) {
+    return fmt::format(
+        "with weir.key.hash it grows only by a multiple; give {}, or remove that "
+        "setting to give up the order of keys",
+        (partitions / present + 1) * present);
+  }
+  if (growth.to_string().size() + kCutBytesMax * static_cast<std::size_t>(present) >
+      kTextBytesMax) {
+    return "weir.growth has no room for so many cuts; copy the records to a new topic, or remove "
+           "weir.key.hash to give up the order of keys";
+  }
+  return {};
+}
+
+// A growth in progress ends without cuts, which opens its partitions.
+std::vector<MetadataRecord> plan_loss_of_order(const TopicImage& topic,
+                                               weir::internal::TopicGrowth growth) {
+  std::vector<MetadataRecord> records;
+  const auto change = [&](const char* key, const std::optional<std::string>& value) {
+    const auto added = config_records(topic.name, topic.config, key, value);
+    records.insert(records.end(), added.begin(), added.end());
+  };
+  if (growth.is_in_progress()) {
+    growth.steps.pop_back();
+    change(weir::internal::kGrowthSetting,
+           growth.steps.empty() ? std::nullopt : std::optional(growth.to_string()));
+  }
+  change(weir::internal::kKeyHashSetting, std::nullopt);
+  change("weir.ordered", std::nullopt);
+  return records;
+}
+
 }  // namespace
 
 std::optional<weir::internal::KeyHash> key_hash_of(const TopicConfig& config) {
@@ -33,8 +74,18 @@ Result<weir::internal::TopicGrowth> growth_of(const TopicConfig& config) {
   return weir::internal::TopicGrowth::parse(setting_text(config, weir::internal::kGrowthSetting));
 }
 
-bool growth_may_reorder_keys(const TopicImage& topic) {
-  return !key_hash_of(topic.config) && !topic.name.ends_with("-changelog") &&
+bool is_order_optional(const TopicConfig& config) {
+  return setting_text(config, "weir.ordered") == "false";
+}
+
+bool growth_keeps_order(const TopicImage& topic, std::int32_t partitions) {
+  const Result<weir::internal::TopicGrowth> growth = growth_of(topic.config);
+  return key_hash_of(topic.config) && growth.ok() &&
+         obstacle_to_order(*growth, topic.partitions, partitions).empty();
+}
+
+bool growth_may_reorder_keys(const TopicImage& topic, std::int32_t partitions) {
+  return !growth_keeps_order(topic, partitions) && !topic.name.ends_with("-changelog") &&
          !topic.name.ends_with("-session-lane-map") && !topic.name.ends_with("-session-families");
 }
 
@@ -69,33 +120,18 @@ KeyPlacement key_placement_of(const TopicImage& topic) {
 Result<std::vector<MetadataRecord>> plan_announcement(const MetadataImage& image,
                                                       const TopicImage& topic,
                                                       std::int32_t partitions) {
-  // Kafka's protocol limits the value of a setting to 32,767 bytes.
-  constexpr std::size_t kTextBytesMax = 32'700;
-  constexpr std::size_t kCutBytesMax = 20;
-  const std::int32_t present = topic.partitions;
   if (const Status allowed = image.features().require_0_4("grow it in order"); !allowed.ok()) {
     return growth_refusal(topic, partitions, allowed.error().message());
   }
   WEIR_TRY_ASSIGN(weir::internal::TopicGrowth growth, growth_of(topic.config));
-  if (growth.is_in_progress()) {
-    return growth_refusal(
-        topic, partitions,
-        "its previous growth is still in progress; retry when weir.growth shows its cuts");
+  if (const std::string obstacle = obstacle_to_order(growth, topic.partitions, partitions);
+      !obstacle.empty()) {
+    if (!is_order_optional(topic.config)) {
+      return growth_refusal(topic, partitions, obstacle);
+    }
+    return plan_loss_of_order(topic, std::move(growth));
   }
-  if (partitions % present != 0) {
-    return growth_refusal(
-        topic, partitions,
-        fmt::format("with weir.key.hash it grows only by a multiple; give {}, or remove that "
-                    "setting to give up the order of keys",
-                    (partitions / present + 1) * present));
-  }
-  if (growth.to_string().size() + kCutBytesMax * static_cast<std::size_t>(present) >
-      kTextBytesMax) {
-    return growth_refusal(topic, partitions,
-                          "weir.growth has no room for so many cuts; copy the records to a new "
-                          "topic, or remove weir.key.hash to give up the order of keys");
-  }
-  growth.steps.push_back({present, partitions});
+  growth.steps.push_back({topic.partitions, partitions});
   return plan_growth_phase(image, topic, growth);
 }
 

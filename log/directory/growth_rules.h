@@ -19,10 +19,14 @@ std::optional<weir::internal::KeyHash> key_hash_of(const TopicConfig& config);
 // Errors: kCorrupt.
 Result<weir::internal::TopicGrowth> growth_of(const TopicConfig& config);
 KeyPlacement key_placement_of(const TopicImage& topic);
+// Whether weir.ordered is set to false, as it is together with an inferred hash.
+bool is_order_optional(const TopicConfig& config);
+bool growth_keeps_order(const TopicImage& topic, std::int32_t partitions);
 // False if the topic grows in order, or has the name of one whose writer chooses each partition.
-bool growth_may_reorder_keys(const TopicImage& topic);
+bool growth_may_reorder_keys(const TopicImage& topic, std::int32_t partitions);
 
-// The records that announce the growth, without those of the new partitions.
+// The records that announce the growth, without those of the new partitions. If order is
+// optional and cannot be kept, they remove weir.key.hash and weir.ordered instead.
 // Requires: key_hash_of() the topic. Errors: kInvalidArgument, kCorrupt.
 Result<std::vector<MetadataRecord>> plan_announcement(const MetadataImage& image,
                                                       const TopicImage& topic,

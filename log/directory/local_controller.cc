@@ -218,7 +218,7 @@ Result<std::int32_t> LocalController::grow_topic(const std::string& name, std::i
   };
   WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records, cache_.read(plan));
   WEIR_TRY(commit_growth(name, std::move(records)));
-  WEIR_LOG(growth_may_reorder_keys(topic) ? LogLevel::kWarn : LogLevel::kInfo, "{}",
+  WEIR_LOG(growth_may_reorder_keys(topic, partitions) ? LogLevel::kWarn : LogLevel::kInfo, "{}",
            topic_growth_message(topic, partitions));
   return partitions - topic.partitions;
 }

@@ -357,13 +357,13 @@ TopicConfig changed_config(const TopicImage& topic, const TopicConfig& set,
 }
 
 std::string topic_growth_message(const TopicImage& before, std::int32_t partitions) {
-  if (key_hash_of(before.config)) {
+  if (growth_keeps_order(before, partitions)) {
     return fmt::format("an ordered growth is announced topic={} before={} after={}", before.name,
                        before.partitions, partitions);
   }
   return fmt::format("partitions were added topic={} before={} after={}{}", before.name,
                      before.partitions, partitions,
-                     growth_may_reorder_keys(before)
+                     growth_may_reorder_keys(before, partitions)
                          ? ": keys can move to other partitions, so their new records can be read "
                            "before their old ones"
                          : "");

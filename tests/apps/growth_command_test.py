@@ -68,6 +68,16 @@ class Grow(Case):
             self.assertEqual("now belong to other partitions" in self.stderr, expected is None)
             self.weir("topic", "delete", "t", "--yes")
 
+    def test_alter_warns_when_it_gives_up_an_inferred_hash(self) -> None:
+        for before, counts in [(2, [4, 6]), (1700, [3400])]:  # the cuts of 1,700 partitions do not fit
+            self.weir("topic", "create", "t", "--partitions", str(before))
+            self.weir("produce", "t", "--key-separator", "=", stdin="".join(f"{key}=v\n" for key in KEYS).encode())
+            for count in counts:
+                altered = json.loads(self.weir("topic", "alter", "t", "--partitions", str(count), "-o", "json"))
+            self.assertIn("now belong to other partitions", self.stderr)
+            self.assertLessEqual(set(altered["config"]), {"weir.growth"})
+            self.weir("topic", "delete", "t", "--yes")
+
     def test_finds_the_hash_of_librdkafka(self) -> None:
         self.fill(lambda key: zlib.crc32(key.encode()) % 2)
         self.assert_refused("not placed by murmur2", "--force", options=("--key-hash", "murmur2"))

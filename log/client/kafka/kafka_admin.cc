@@ -129,7 +129,8 @@ Status KafkaAdmin::grow_topic(const std::string& name, std::int32_t partitions,
   }
   // The protocol cannot force it, so the setting is lifted for the request.
   if (const auto setting = description.config.find("weir.ordered");
-      ordered == OrderedGrowth::kForce && setting != description.config.end()) {
+      ordered == OrderedGrowth::kForce && setting != description.config.end() &&
+      setting->second != "false") {
     WEIR_TRY(alter_topic(name, {}, {setting->first}));
     Status grown = grow_topic(name, partitions, OrderedGrowth::kRefuse);
     WEIR_TRY(alter_topic(name, {*setting}, {}));

@@ -265,8 +265,9 @@ ControllerResult grow_topic(ControllerState& state, const std::string& name,
         return plan_topic_growth(state.image(), before, partitions, OrderedGrowth::kRefuse, place);
       });
   if (result.ok() && !flags.validate_only) {
-    state.notify({growth_may_reorder_keys(before) ? Notice::Kind::kWarning : Notice::Kind::kInfo,
-                  topic_growth_message(before, partitions), partitions - before.partitions});
+    state.notify(
+        {growth_may_reorder_keys(before, partitions) ? Notice::Kind::kWarning : Notice::Kind::kInfo,
+         topic_growth_message(before, partitions), partitions - before.partitions});
   }
   return result;
 }

@@ -73,6 +73,52 @@ std::optional<weir::internal::KeyHash> infer_key_hash(Mode& mode, const std::str
   return sample.revealed();
 }
 
+// Starts a growth after a notice. If the topic's order is optional, it also waits up to `patience`
+// for the previous growth, because the log would give up the order of both.
+class GrowthTurn final : public Wait {
+ public:
+  // Applications cache a topic's settings, and delay event time only once they have seen its hash.
+  static constexpr Duration kNotice = std::chrono::milliseconds(1500);
+
+  GrowthTurn(const Mode& mode, const Clock& clock, std::string topic, Duration notice,
+             Duration patience, std::function<void()> start)
+      : mode_(mode),
+        clock_(clock),
+        topic_(std::move(topic)),
+        earliest_(clock.monotonic() + notice),
+        latest_(clock.monotonic() + patience),
+        start_(std::move(start)) {}
+
+  bool try_complete(bool /*is_expired*/) override {
+    const MonotonicTime now = clock_.monotonic();
+    if (now < earliest_ || (now < latest_ && would_end_growth())) {
+      return false;
+    }
+    start_();
+    return true;
+  }
+  MonotonicTime retry_at() const override {
+    return std::max(earliest_, clock_.monotonic() + std::chrono::milliseconds(20));
+  }
+
+ private:
+  bool would_end_growth() const {
+    const std::optional<TopicDescription> topic = mode_.topic(topic_);
+    if (!topic || !is_order_optional(topic->config)) {
+      return false;
+    }
+    const Result<weir::internal::TopicGrowth> growth = growth_of(topic->config);
+    return growth.ok() && growth->is_in_progress();
+  }
+
+  const Mode& mode_;
+  const Clock& clock_;
+  const std::string topic_;
+  const MonotonicTime earliest_;
+  const MonotonicTime latest_;
+  const std::function<void()> start_;
+};
+
 // Adds one result per topic name. A name that occurs twice is refused.
 template <class Topics, class Results, class Action>
 void for_each_name(const Topics& topics, Results& results, const Action& action) {
@@ -335,7 +381,7 @@ Outcome TopicHandler::check_new_partitions(
 
 void TopicHandler::grow(const protocol::CreatePartitionsRequest::Topic& topic,
                         std::optional<weir::internal::KeyHash> hash, Mode::Options options,
-                        AsyncReply<protocol::CreatePartitionsResponse>& reply,
+                        WaitList& waits, AsyncReply<protocol::CreatePartitionsResponse>& reply,
                         const OutcomeCallback& done) const {
   std::vector<NodeIds> assignment;
   if (topic.assignments) {
@@ -343,18 +389,35 @@ void TopicHandler::grow(const protocol::CreatePartitionsRequest::Topic& topic,
       assignment.push_back(given.broker_ids);
     }
   }
-  // If the hash cannot be set, as during an upgrade, the log warns of a growth without order.
   const auto add_partitions = [this, name = topic.name, count = topic.count, assignment, options,
-                               done](const Outcome& /*of setting the hash*/) {
-    mode_.grow_topic(name, count, assignment, options, done);
+                               done] { mode_.grow_topic(name, count, assignment, options, done); };
+  const auto await_turn = [this, &waits, name = topic.name, options,
+                           add_partitions](Duration notice) {
+    const Duration patience = options.validate_only ? Duration::zero() : options.timeout / 2;
+    waits.add(
+        std::make_unique<GrowthTurn>(mode_, waits.clock(), name, notice, patience, add_partitions));
   };
-  if (hash) {
-    mode_.alter_topic(topic.name,
-                      {{{weir::internal::kKeyHashSetting, std::string(name_of(*hash))}}, {}},
-                      options, reply.expect<Outcome>(add_partitions));
-  } else {
-    add_partitions({});
+  if (!hash) {
+    await_turn(Duration::zero());
+    return;
   }
+  // If the hash cannot be set, as during an upgrade, the log warns of a growth without order.
+  const OutcomeCallback on_set = reply.expect<Outcome>([await_turn](const Outcome& set) {
+    await_turn(set.ok() ? GrowthTurn::kNotice : Duration::zero());
+  });
+  const ConfigChanges inferred{
+      {{weir::internal::kKeyHashSetting, std::string(name_of(*hash))}, {"weir.ordered", "false"}},
+      {}};
+  // A request that fails must leave no setting behind.
+  const auto set_hash = [this, name = topic.name, inferred, options, on_set](const Outcome& valid) {
+    if (valid.ok()) {
+      mode_.alter_topic(name, inferred, options, on_set);
+    } else {
+      on_set(valid);
+    }
+  };
+  options.validate_only = true;
+  mode_.grow_topic(topic.name, topic.count, assignment, options, reply.expect<Outcome>(set_hash));
 }
 
 void TopicHandler::create_partitions(const protocol::CreatePartitionsRequest& request,
@@ -375,7 +438,7 @@ void TopicHandler::create_partitions(const protocol::CreatePartitionsRequest& re
         // Admin::grow_topic() means the same on every log, and the tool decides itself.
         const bool may_infer = !request.validate_only && call.frame.client_id != "weir";
         grow(topic, may_infer ? infer_key_hash(mode_, topic.name, topic.count) : std::nullopt,
-             change_options(request.timeout_ms, request.validate_only), reply,
+             change_options(request.timeout_ms, request.validate_only), call.session.waits, reply,
              reply.store_in(result));
         return {};
       });

@@ -19,9 +19,9 @@ class TopicHandler {
   Outcome check_deletion(protocol::DeleteTopicsResponse::Entry& entry,
                          const Authorizer& access) const;
   Outcome check_new_partitions(const protocol::CreatePartitionsRequest::Topic& topic) const;
-  // With `hash`, it sets weir.key.hash first.
+  // With `hash`, it first sets weir.key.hash and gives applications time to see it.
   void grow(const protocol::CreatePartitionsRequest::Topic& topic,
-            std::optional<weir::internal::KeyHash> hash, Mode::Options options,
+            std::optional<weir::internal::KeyHash> hash, Mode::Options options, WaitList& waits,
             AsyncReply<protocol::CreatePartitionsResponse>& reply,
             const OutcomeCallback& done) const;
 

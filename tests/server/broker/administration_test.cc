@@ -1,7 +1,5 @@
 #include "tests/server/broker/broker_fixture.h"
 
-#include <weir/runtime/murmur2.h>
-
 namespace weir::log::broker_test {
 namespace {
 
@@ -166,28 +164,6 @@ TEST_P(BrokerAdministration, TheRecordOfGrowthIsReadOnlyButSurvivesToolsThatRepl
       {{2, "lines", {{"weir.key.hash", "crc32"}, {"weir.growth", std::string(300, 'x')}}}}};
   EXPECT_EQ(client.call(outdated).responses.at(0).error_code, 0);
   EXPECT_THAT(setting(2, "lines", "weir.growth").value.value(), ::testing::StartsWith("1>2:"));
-}
-
-TEST_P(BrokerAdministration, CreatePartitionsGrowsInOrderIfTheKeysRevealTheHash) {
-  const auto hash_after_growth = [this](const std::string& topic, int keys, std::int32_t count) {
-    create_topic(topic, {}, 2);
-    for (int i = 0; i < keys; ++i) {
-      const std::string key = "k" + std::to_string(i);
-      BatchBuilder builder(1024);
-      builder.append(RecordRef{ByteView(key), ByteView("v"), kNow, {}});
-      wire::ProduceRequest request = produce_request(topic, std::string(builder.seal().view()));
-      request.topic_data[0].partition_data[0].index = partition_for_key(key, 2).value();
-      EXPECT_EQ(client.call(request).responses.at(0).partition_responses.at(0).error_code, 0);
-    }
-    const wire::CreatePartitionsRequest request{{{topic, count}}, 30'000};
-    EXPECT_EQ(client.call(request).results.at(0).error_code, 0);
-    return setting(2, topic, "weir.key.hash").value;
-  };
-  EXPECT_EQ(hash_after_growth("keyed", 10, 4), "murmur2");
-  EXPECT_THAT(setting(2, "keyed", "weir.growth").value.value(), ::testing::StartsWith("2>4:"));
-  EXPECT_EQ(hash_after_growth("few-keys", 9, 4), "none");
-  EXPECT_EQ(hash_after_growth("no-multiple", 10, 5), "none");
-  EXPECT_EQ(hash_after_growth("app-store-changelog", 10, 4), "none");
 }
 
 TEST_P(BrokerAdministration, AClientWithoutAclsCanDoNothing) {
