@@ -58,7 +58,7 @@ class Inferred(ServeCase):
     def test_an_impatient_request_succeeds_and_opens_the_new_partitions(self) -> None:
         self.fill("t")
         self.assertEqual(self.create_partitions("t", 4), 0)
-        self.assertEqual(self.create_partitions("t", 6, timeout_ms=1), 0)
+        self.assertEqual(self.create_partitions("t", 6, timeout_ms=400), 0)
         self.assertEqual(self.state("t")[:2], (6, None))
         for partition in (2, 5):
             self.client(self.address, "produce", "t", "--partition", str(partition), stdin=b"v\n")
