@@ -30,7 +30,7 @@ void observe_silence(std::function<void(const Silence&)> observer);
 inline constexpr Duration kStopWaitMax = std::chrono::seconds(3);
 
 // From this call on, the waits of every KafkaBackend see the stop whose time `stopped_at` returns.
-// Once one of them has exceeded kStopWaitMax, all fail with kClosed instead of retrying. Call it
+// One that exceeds kStopWaitMax fails with kClosed, and later ones get a sixth of that. Call it
 // once, before there are other threads. `stopped_at` must be thread-safe.
 void observe_stop(std::optional<MonotonicTime> (*stopped_at)());
 

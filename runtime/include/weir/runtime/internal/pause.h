@@ -8,6 +8,7 @@
 namespace weir::internal {
 
 // Blocks for `time` of real time, while something outside the process is awaited. It may end early.
+// Threading: blocks the calling thread and shares nothing.
 inline void pause_for(Duration time) {
   Mutex mutex;
   const MutexLock lock(mutex);
