@@ -139,7 +139,7 @@ TEST_P(RepeatedCommit, NeverCommitsAPartOfATransactionThatIsTooLargeToKeep) {
 
   EXPECT_EQ(commit(1).ok(), !is_shared());
 
-  ASSERT_TRUE(succeeds(committer_->settle()));
+  ASSERT_TRUE(succeeds(committer_->settle().status()));
   EXPECT_EQ(world_.visible("joined").size(), is_shared() ? 0U : 2U);
   EXPECT_EQ(committed(), is_shared() ? -1 : 1);
 }
