@@ -36,6 +36,11 @@ bool has_patient_option(const CLI::App& command) {
   });
 }
 
+// The servers are still pinged after the signal, so the command exits if none of them responds.
+std::optional<MonotonicTime> stop_that_ends_no_wait() {
+  return StopSignal::first_signal_time() ? std::optional(MonotonicTime::max()) : std::nullopt;
+}
+
 // Threading: thread-safe; each remote log calls it on a thread of its own.
 class OutagePolicy {
  public:
@@ -114,9 +119,8 @@ void apply_outage_policy(const CLI::App& root, const CommonOptions& common) {
   // Shared because std::function copies.
   const auto policy = std::make_shared<OutagePolicy>(reaction, is_console ? kOk : kInterrupted);
   // An interrupted redrive would send its last letters again.
-  if (command->get_name() != "redrive") {
-    log::observe_stop(StopSignal::first_signal_time);
-  }
+  log::observe_stop(command->get_name() == "redrive" ? stop_that_ends_no_wait
+                                                     : StopSignal::first_signal_time);
   log::observe_silence([policy](const log::Silence& silence) { policy->observe(silence); });
 }
 

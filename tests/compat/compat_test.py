@@ -306,9 +306,10 @@ class Transactions(Case):
         self.assertLessEqual(set(last.values()), {4, 5}, "complete commit and complete abort")
 
     def test_weir_reads_what_was_committed(self):
-        values = self.directory.weir("consume", "lines", "--isolation-level", "read_committed").decode().splitlines()
+        values = self.directory.weir("consume", "lines").decode().splitlines()
         self.check_lines(values)
-        self.assertGreater(len(self.directory.weir("consume", "lines").decode().splitlines()), len(values))
+        stored = self.directory.weir("consume", "lines", "--isolation-level", "read_uncommitted")
+        self.assertGreater(len(stored.decode().splitlines()), len(values))
 
     def test_a_broker_on_a_copy_serves_the_same(self):
         with kafka.Broker(self.folder, self.copy()) as broker:

@@ -130,6 +130,7 @@ TEST(Merge, WaitsForAnEmptyTopicAsLongAsItIsTold) {
 // A partition that is paused at its end gets more while the other catches up.
 TEST(Merge, KeepsTheOrderBehindAPartitionThatWasPaused) {
   TwoInputs world;
+  world.app_options.processing_guarantee = "at_least_once";  // shows output amid the backlog
   for (Timestamp i = 0; i < 2'000; ++i) {
     world.send_at("narrow", 10'000 + i, "paused");
   }
