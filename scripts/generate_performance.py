@@ -186,8 +186,10 @@ def costs(rows: list[tuple[str, str, str]]) -> str:
 
 
 def kafka_latency() -> str:
-    programs = {"bare": "bare transaction", "count": "count", "count.exactly_once": "the same with `exactly_once_v2`",
-                "repartition": "repartition and count", "repartition.exactly_once": "the same with `exactly_once_v2`",
+    programs = {"bare": "bare transaction", "count": "count with `at_least_once`",
+                "count.exactly_once": "the same exactly once, the default",
+                "repartition": "repartition and count with `at_least_once`",
+                "repartition.exactly_once": "the same exactly once",
                 "lanes.exactly_once": "count in lanes with `exactly_once_v2`"}
     rows = []
     for name, label in programs.items():
@@ -274,9 +276,9 @@ def own_costs() -> dict[str, str]:
         "cpu": costs([
             ("append", "fsync.weir.cpu", "append a record of 116 bytes in a batch"),
             ("replay", "files.weir.cpu", "read, verify and decode it"),
-            ("word-count", "20k.fsync.weir.cpu", "count a word, of 20,000 distinct ones"),
+            ("word-count", "20k.fsync.weir.cpu", "count a word, of 20,000 distinct ones, with `at_least_once`"),
             ("word-count", "1M.fsync.weir.cpu", "the same of 1,000,000"),
-            ("word-count", "1M.fsync.exactly_once.weir.cpu", "the same with `exactly_once_v2`"),
+            ("word-count", "1M.fsync.exactly_once.weir.cpu", "the same exactly once"),
             ("windows", "tumbling.1k.weir.cpu", "count in tumbling windows, 1,000 keys"),
             ("windows", "tumbling.1M.weir.cpu", "the same with 1,000,000 keys"),
             ("windows", "hopping-per-result.1M.weir.cpu_per_result", "the same in hopping windows, for each result"),
