@@ -89,11 +89,17 @@ Status step_until_drained(App& app) {
 Status verify_enriched(Backend& log, std::uint64_t orders) {
   WEIR_TRY_ASSIGN(const auto source, open_source(log, "enriched"));
   std::uint64_t correct = 0;
-  WEIR_TRY(read_records(*source, orders, [&](const RecordBlock& block) {
+  WEIR_TRY_ASSIGN(const PartitionOffsets offsets,
+                  log.admin().offsets({"enriched", PartitionId(0)}));
+  const auto end = static_cast<std::uint64_t>(offsets.high_watermark.value());
+  std::uint64_t results = 0;
+  WEIR_TRY(read_records(*source, end, [&](const RecordBlock& block) {
+    results += block.records.size();
     for (const RecordView& record : block.records) {
       correct += record.value.view() == region_of(record.key.view()) + ":1" ? 1U : 0U;
     }
   }));
+  WEIR_TRY(expect_equal(results, orders, "count of results"));
   return expect_equal(correct, orders, "correct results");
 }
 

@@ -101,7 +101,9 @@ Result<std::vector<Duration>> receive_times(RecordSource& source, std::uint64_t 
 
 Status time_results(Run& run, Backend& clients, double goal_ms) {
   WEIR_TRY_ASSIGN(const auto sink, open_sink(clients));
-  WEIR_TRY_ASSIGN(const auto source, open_source(clients, "out"));
+  WEIR_TRY_ASSIGN(const auto source, clients.make_source({.read_committed = true}));
+  WEIR_TRY(source->assign({{"out", PartitionId(0)}}));
+  WEIR_TRY(source->seek(0, Offset(0)));
   WEIR_TRY(send_paced(*sink, 0, 1));  // waits for the start and the connections
   WEIR_TRY(receive_times(*source, 1).status());
   run.start();

@@ -82,7 +82,7 @@ class Idle(unittest.TestCase):
         requests = json.loads(done.stdout)
         self.assertGreater(requests["Heartbeat"], 1)  # so the counts are real
         self.assertLessEqual(requests["Fetch"], 8, requests)
-        self.assertLessEqual(sum(requests.values()), 140, requests)
+        self.assertLessEqual(sum(requests.values()), 75, requests)
 
 
 class Tools(unittest.TestCase):
