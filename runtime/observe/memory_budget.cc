@@ -35,7 +35,7 @@ struct AvailableMemory {
 };
 
 const AvailableMemory& available_memory() {
-  static const AvailableMemory kAvailable = [] {
+  static const AvailableMemory available = [] {
     const auto machine = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
                          static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
     const std::uint64_t bytes = internal::memory_within_limit(posix_file_system(), machine);
@@ -44,7 +44,7 @@ const AvailableMemory& available_memory() {
                                       : "half of the machine's memory, as no container limit is "
                                         "visible; set weir.memory.max.bytes if there is one"};
   }();
-  return kAvailable;
+  return available;
 }
 
 }  // namespace

@@ -58,6 +58,13 @@ bool extend_block(RecordBlock& block, const FetchedBatch& batch, const SourceOpt
   return true;
 }
 
+// The transactions of an application's internal topics are its own.
+bool waits_for_another(const SourceOptions& options, const std::string& topic,
+                       const PartitionOffsets& at) {
+  return options.read_committed && at.last_stable < at.high_watermark &&
+         std::ranges::count(options.read_committed_topics, topic) == 0;
+}
+
 }  // namespace
 
 EmbeddedSource::EmbeddedSource(LogDirectory& directory, SourceOptions options)
@@ -293,8 +300,7 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
     if ((assigned.read_committed ? at.last_stable : at.high_watermark) == assigned.position) {
       if (Status health = assigned.log->health(); !health.ok() && !directory_.read_only()) {
         fail(index, std::move(health).error(), blocks);
-      } else if (assigned.position < at.high_watermark &&
-                 std::ranges::count(options_.read_committed_topics, assigned.name.topic) == 0) {
+      } else if (waits_for_another(options_, assigned.name.topic, at)) {
         waits_.observe(assigned.wait, assigned.name, assigned.position,
                        directory_.clock().monotonic());
       }

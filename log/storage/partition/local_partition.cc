@@ -257,7 +257,7 @@ Result<Partition::Appended> LocalPartition::check_batch(SharedBytes& batch,
   WEIR_TRY_ASSIGN(result.log_append_time, prepare_batch(batch, options, settings, keys));
   const bool refuses_keys = options.after_refusal == AfterRefusal::kPlaceAgain ||
                             (may_refuse && settings.placement.is_strict);
-  const Status verdict = refuses_keys ? keys.verdict() : Status();
+  Status verdict = refuses_keys ? keys.verdict() : Status();
   if (has_producer(batch)) [[unlikely]] {
     WEIR_TRY_ASSIGN(const std::optional<Appended> answer, check_producer(batch, options));
     if (answer) {
@@ -265,7 +265,7 @@ Result<Partition::Appended> LocalPartition::check_batch(SharedBytes& batch,
     }
     WEIR_TRY(keep_sequence(batch, verdict));
   }
-  WEIR_TRY(verdict);
+  WEIR_TRY(std::move(verdict));
   result.keys_past_cut = keys.keys_past_cut();
   result.has_misplaced_key = keys.has_misplaced_key();
   return result;

@@ -155,7 +155,7 @@ Status ingest_every(CheckpointStore& store, std::size_t first, std::size_t step,
 
 TEST(RocksDbCheckpoints, UpdatesAllRowsOnADiskOfTwiceTheirSize) {
   MemoryFileSystem files;
-  files.set_capacity(2 * 4'000 * 6'000);
+  files.set_capacity(std::uint64_t{2} * 4'000 * 6'000);
   const auto owner = open(files);
   auto store = owner->open_store("counts-0").value();
   for (const char fill : {'a', 'b', 'c'}) {
