@@ -190,6 +190,8 @@ Status Worker::create_tasks() {
     // If the transaction did commit, the restore reads it from the changelogs. Only a member that
     // owns tasks replaces a fenced producer, so a zombie cannot fence its successor.
     const Status settled = committer_->settle().status();
+    // Until this thread joined, the others took its producer for that of a departed predecessor.
+    was_fenced_ = was_fenced_ || (commits_.value() == 0 && core_.peers().has_seen_others());
     WEIR_TRY(was_fenced_ && core_.peers().has_groups() ? open_committer() : settled);
     was_fenced_ = false;
   }

@@ -107,6 +107,11 @@ bool Peers::has_all_threads(const GroupView& view) const {
          });
 }
 
+bool Peers::has_seen_others() const {
+  const MutexLock lock(mutex_);
+  return !seen_.empty();
+}
+
 GroupView::Member Peers::parse(const GroupMemberDescription& member) const {
   const std::string& client = member.client_id;
   GroupView::Member parsed{member.member_id, {}, {client, {}, false}};

@@ -48,6 +48,8 @@ class Peers {
 
   void set_member_id(std::size_t thread, std::string member_id);
   bool has_all_threads(const GroupView& view) const;
+  // Whether a view had a thread of another instance, which has not been fenced since.
+  bool has_seen_others() const;
   Result<GroupView> describe(const std::string& group);
   // Aborts the transactions of other instances' threads that are not in `view`. A new owner of
   // their tasks would otherwise wait for transaction.timeout.ms.

@@ -97,6 +97,13 @@ TEST(EqualResults, WithAnyInstancesCrashesGrowthAndProgramChanges) {
   }
 }
 
+// The other instance fences the departed threads after their successors have opened producers.
+TEST(EqualResults, WhenAnInstanceRestartsAndStopsAtOnce) {
+  Scenario scenario = generate_scenario(2722, kMidnight);
+  const Disturbances disturbances = Disturbances::draw(scenario);
+  EXPECT_EQ(check(with_tombstones(scenario), disturbances), "");
+}
+
 // A task must notice the new partitions of one input before it continues with the other. Few
 // generated scenarios join their inputs in a live run without a repartition.
 TEST(EqualResults, WhileJoinedInputsGrow) {
