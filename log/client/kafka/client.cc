@@ -512,6 +512,11 @@ Result<TopicPtr> Client::topic(const std::string& name) {
   return opened;
 }
 
+Error Client::missing_topic(const std::string& name) const {
+  return {Errc::kUnknownTopic,
+          fmt::format("topic {} does not exist on {}; create it first", name, config().location())};
+}
+
 Result<MetadataPtr> Client::fetch_metadata(const std::string& name, Duration timeout) {
   WEIR_TRY_ASSIGN(const TopicPtr opened, topic(name));
   const rd_kafka_metadata_t* response = nullptr;
@@ -522,8 +527,7 @@ Result<MetadataPtr> Client::fetch_metadata(const std::string& name, Duration tim
     code = metadata->topic_cnt == 1 ? metadata->topics->err : RD_KAFKA_RESP_ERR__PARTIAL;
   }
   if (errc_of(code) == Errc::kUnknownTopic) {
-    return Error(Errc::kUnknownTopic, fmt::format("topic {} does not exist on {}; create it first",
-                                                  name, config().location()));
+    return missing_topic(name);
   }
   WEIR_TRY(check(code, "describe topic " + name));
   context_->note_topic(name);

@@ -75,6 +75,7 @@ class Client {
   const ClientConfig& config() const { return context_->config(); }
   std::string property(const char* name) const;
   Result<TopicPtr> topic(const std::string& name);
+  Error missing_topic(const std::string& name) const;
   // Requests the metadata of one topic, which also updates the handle's own view of it.
   Result<MetadataPtr> fetch_metadata(const std::string& name, Duration timeout);
   // One request for the metadata of the brokers and of the topics that this handle has opened, or

@@ -48,23 +48,49 @@ void read_settings(const rd_kafka_ConfigResource_t* resource, TopicInfo& topic) 
 
 }  // namespace
 
+Result<EventPtr> TopicCatalog::request_settings(const std::vector<std::string>& names,
+                                                std::string_view action, Duration timeout) {
+  std::vector<ConfigResourcePtr> owned;
+  std::vector<rd_kafka_ConfigResource_t*> resources;
+  for (const std::string& name : names) {
+    owned.emplace_back(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, name.c_str()));
+    resources.push_back(owned.back().get());
+  }
+  return client_.request(action, timeout, [&](auto* options, auto* queue) {
+    rd_kafka_DescribeConfigs(client_.get(), resources.data(), resources.size(), options, queue);
+  });
+}
+
+// Once librdkafka has been asked for the metadata of a missing topic, it asks again every second
+// for as long as it lives. A request for the settings has no such effect.
+bool TopicCatalog::is_missing(const std::string& name, Duration timeout) {
+  {
+    const MutexLock lock(mutex_);
+    if (cache_.contains(name) || !validate_topic_name(name).ok()) {
+      return false;
+    }
+  }
+  const Result<EventPtr> event =
+      request_settings({name}, "look for a topic", std::min(timeout / 2, kTopicCacheAge));
+  const auto is_unknown = [](const auto* resource) {
+    return rd_kafka_ConfigResource_error(resource) == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+  };
+  return event.ok() &&
+         std::ranges::any_of(array_of(rd_kafka_DescribeConfigs_result_resources, event->get()),
+                             is_unknown);
+}
+
 Status TopicCatalog::load_settings(std::span<TopicInfo> topics, Duration timeout) {
   if (topics.empty()) {
     return {};
   }
-  std::vector<ConfigResourcePtr> owned;
-  std::vector<rd_kafka_ConfigResource_t*> resources;
+  std::vector<std::string> names;
   std::map<std::string, TopicInfo*> by_name;
   for (TopicInfo& topic : topics) {
-    owned.emplace_back(
-        rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.description.name.c_str()));
-    resources.push_back(owned.back().get());
+    names.push_back(topic.description.name);
     by_name[topic.description.name] = &topic;
   }
-  const auto send = [&](auto* options, auto* queue) {
-    rd_kafka_DescribeConfigs(client_.get(), resources.data(), resources.size(), options, queue);
-  };
-  WEIR_TRY_ASSIGN(const EventPtr event, client_.request("read topic settings", timeout, send));
+  WEIR_TRY_ASSIGN(const EventPtr event, request_settings(names, "read topic settings", timeout));
   for (const auto* resource : array_of(rd_kafka_DescribeConfigs_result_resources, event.get())) {
     const auto found = by_name.find(rd_kafka_ConfigResource_name(resource));
     if (found == by_name.end()) {
@@ -87,6 +113,9 @@ Result<TopicInfo> TopicCatalog::refresh(const std::string& name, Duration limit)
   Deadline fresh(kTopicCacheAge);
   Result<TopicInfo> loaded = with_retries(limit, [&](Duration timeout) -> Result<TopicInfo> {
     fresh = Deadline(kTopicCacheAge);  // a response that was delayed is that much older
+    if (is_missing(name, timeout)) {
+      return client_.missing_topic(name);
+    }
     WEIR_TRY_ASSIGN(const MetadataPtr metadata, client_.fetch_metadata(name, timeout));
     TopicInfo info = topic_info_of(*metadata->topics);
     WEIR_TRY(load_settings({&info, 1}, timeout));
@@ -215,18 +244,12 @@ Status TopicCatalog::check_commit(std::span<const PartitionOffset> offsets) {
 }
 
 Status TopicCatalog::await_controller(const std::string& name) {
-  const ConfigResourcePtr resource(
-      rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, name.c_str()));
-  const auto send = [&](auto* options, auto* queue) {
-    auto* one = resource.get();
-    rd_kafka_DescribeConfigs(client_.get(), &one, 1, options, queue);
-  };
   bool is_retry = false;
   return with_retries(client_.config().api_timeout, [&](Duration timeout) -> Status {
     if (std::exchange(is_retry, true)) {
       WEIR_TRY(client_.connect(timeout));  // refreshes the metadata
     }
-    return client_.request("reach the controller", timeout, send).status();
+    return request_settings({name}, "reach the controller", timeout).status();
   });
 }
 

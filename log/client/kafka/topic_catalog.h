@@ -46,6 +46,10 @@ class TopicCatalog {
   };
 
   Result<TopicInfo> refresh(const std::string& name, Duration limit);
+  Result<EventPtr> request_settings(const std::vector<std::string>& names, std::string_view action,
+                                    Duration timeout);
+  // False if that is not known.
+  bool is_missing(const std::string& name, Duration timeout);
   Status load_settings(std::span<TopicInfo> topics, Duration timeout);
 
   Client& client_;
