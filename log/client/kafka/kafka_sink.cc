@@ -234,14 +234,17 @@ Status KafkaSink::attach(Topic& topic) {
   }
   WEIR_TRY_ASSIGN(topic.handle, client_->topic(topic.name));
   // librdkafka would look up a new topic after a second, and new partitions after minutes.
-  // A broker can answer before it has learned of the new partitions.
+  // A broker can answer before it has learned of the new partitions, and a growth closes idle
+  // connections.
   with_retries(kGrowthPropagationMax, [&](Duration) -> Status {
     const Result<MetadataPtr> metadata =
         client_->fetch_metadata(topic.name, std::chrono::seconds(1));
-    const bool is_behind =
-        metadata.ok() && (*metadata)->topics->partition_cnt < std::ssize(topic.ends);
+    const bool is_behind = metadata.ok()
+                               ? (*metadata)->topics->partition_cnt < std::ssize(topic.ends)
+                               : topic.awaits_partitions && is_retriable(metadata.error().code());
     return is_behind ? Error(Errc::kUnavailable, "") : Status();
   }).ignore("the delivery reports tell");
+  topic.awaits_partitions = false;
   return {};
 }
 

@@ -52,8 +52,9 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
     TopicPtr handle = nullptr;  // opened at the first send
     std::size_t buffered_bytes = 0;
     bool is_keyed = false;
-    KeyLayout layout = {};  // of a keyed handle; changes only while nothing is buffered
-    KeyLayout told = {};    // what the writer uses; the sink places the keys while it differs
+    bool awaits_partitions = false;  // it has grown, and librdkafka may not know yet
+    KeyLayout layout = {};           // of a keyed handle; changes only while nothing is buffered
+    KeyLayout told = {};  // what the writer uses; the sink places the keys while it differs
     MonotonicTime next_look{};
   };
 

@@ -74,6 +74,7 @@ void KafkaSink::adopt(Topic& topic, KeyLayout next) {
   topic.layout = next;
   topic.ends.resize(static_cast<std::size_t>(next.partitions), kNoOffset);
   topic.handle.reset();  // so that librdkafka learns of the new partitions
+  topic.awaits_partitions = true;
   spans_growth_ = true;
 }
 
