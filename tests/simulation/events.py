@@ -120,7 +120,8 @@ class Events:
         time.sleep(event.amount)
         control.fill(None)
         time.sleep(1)
-        if service.process and service.process.poll() and "No space left" in service.last_words():
+        has_failed = service.process and service.process.poll()
+        if has_failed and any(cause in service.last_words() for cause in ("No space left", "the disk is full")):
             self.deployment.on_crash(service)
             self.start(service, event)
         self.deployment.is_disk_full = False

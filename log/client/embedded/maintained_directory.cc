@@ -187,6 +187,12 @@ Duration MaintainedDirectory::clean() {
   return awaits_defaults_ ? std::chrono::milliseconds(100) : directory_->cleaner_step();
 }
 
+// After a takeover, the producers of the other processes have yet to reconnect and learn of a growth.
+Duration MaintainedDirectory::grow() {
+  return directory_->coordinators().members().awaits_attached() ? kGrowthQuietTime
+                                                                : directory_->growth_step();
+}
+
 Duration MaintainedDirectory::checkpoint() {
   if (Status done = directory_->checkpoint(); !done.ok()) {
     WEIR_WARN("checkpoint failed error=\"{}\"", done.error().to_string());

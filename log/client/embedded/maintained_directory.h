@@ -50,6 +50,7 @@ class MaintainedDirectory {
   Duration checkpoint();
   Duration sync_deferred();
   Duration clean();
+  Duration grow();
   Duration check_transactions();
   Duration check_offsets();
   Duration run_coordinators();
@@ -75,7 +76,7 @@ class MaintainedDirectory {
   PeriodicTask transaction_timers_{[this] { return check_transactions(); }};
   PeriodicTask group_timers_{[this] { return run_coordinators(); }};
   PeriodicTask offset_expiry_{[this] { return check_offsets(); }};
-  PeriodicTask growth_{[this] { return directory_->growth_step(); }};
+  PeriodicTask growth_{[this] { return grow(); }};
   const std::shared_ptr<Notifier> topic_waiter_ =
       std::make_shared<Notifier>([this] { growth_.wake(); });
   Mutex tiering_stop_mutex_;  // several threads may call close()
