@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from session_fleet import AT_LEAST_ONCE, Fleet, expected_replies
+from session_fleet import Fleet, expected_replies
 from support import BIN, TIMEOUT
 
 PROGRAM = Path(BIN, "growth_program")
@@ -45,7 +45,6 @@ class GrowthFleet(Fleet):
         self.java: list[str] = []
         self.partitioner = "murmur2_random"
         self.producers: list[subprocess.Popen[str]] = []
-        self.pipelines: set[str] = set()
         self.rounds = 0
 
     def __enter__(self) -> "GrowthFleet":
@@ -70,7 +69,6 @@ class GrowthFleet(Fleet):
         settings = {"application.id": self.application, "processing.guarantee": self.guarantee,
                     "state.dir": self.file(f"state-{name}"), "session.timeout.ms": self.settings["session.timeout.ms"],
                     **(settings or {})}
-        self.pipelines.add(name)
         role = "pipeline" if self.bootstrap else "holder"
         self.processes[name] = self.spawn(name, PROGRAM, self.data or self.bootstrap, role, self.id,
                                           *(f"{key}={value}" for key, value in settings.items()))
@@ -125,21 +123,12 @@ class GrowthFleet(Fleet):
     def grow(self, topic: str, partitions: int, *options: str) -> None:
         self.weir("topic", "grow", topic, "--partitions", str(partitions), *options)
 
-    def may_repeat(self) -> bool:
-        """A growth causes a rebalance. If that refuses a commit, at_least_once repeats results, with a warning."""
-        return self.guarantee == AT_LEAST_ONCE and any("WARN " in self.log(name) for name in self.pipelines)
-
     def results(self, application: str) -> dict[str, dict[str, Rows]]:
         found: dict[str, dict[str, Rows]] = {key: collections.defaultdict(list) for key in KEYS}
         records = self.rows("consume", application + ".results", "--isolation-level", "read_committed")
-        may_repeat = self.may_repeat()
         for record in records:
             operator, *numbers = record["value"].split()
-            rows, row = found[record["key"]][operator], tuple(map(int, numbers))
-            if not (may_repeat and row in rows):
-                rows.append(row)
-            if may_repeat and operator == "history":  # a repeated run can emit updates that the cache had omitted
-                rows.sort()
+            found[record["key"]][operator].append(tuple(map(int, numbers)))
         return found
 
     def check_pipeline(self, application: str = "") -> None:
@@ -165,5 +154,5 @@ class GrowthFleet(Fleet):
         self.check_pipeline()
         assert any(record["partition"] >= 4 for record in self.rows("consume", self.input)), "no key has moved"
         holder = self.processes.pop("p") if self.data else None  # the others need it to stop cleanly
-        self.finish(may_repeat=True)
+        self.finish()
         assert holder is None or holder.poll() is None, "the holder has exited"
