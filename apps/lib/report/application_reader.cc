@@ -5,6 +5,7 @@
 #include "apps/lib/report/recorded_snapshot.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/session_families.h>
 #include <weir/operators/session_status.h>
 
 #include <fmt/core.h>
@@ -254,11 +255,23 @@ void note_sessions(const SessionGroup& group, ApplicationStatus& status) {
   }
 }
 
+// After a growth, the group assigns a stand-in for each family, whose number is that of its parent.
+void add_family_parents(const SessionGroup& group, ApplicationInstance& member) {
+  for (const TopicPartition& assigned : std::set(member.partitions)) {
+    for (const auto& [input, partitions] : group.inputs) {
+      if (assigned.topic == internal::families_topic_of(group.name, input)) {
+        member.partitions.insert({input, assigned.partition});
+      }
+    }
+  }
+}
+
 // A processor's status does not name its member, but has its partitions. During a rebalance, the
 // log may show no partitions for a member that is dead.
 void mark_answering_members(const SessionGroup& group, std::vector<ApplicationInstance>& members) {
   const auto answers = std::ranges::count_if(group.instances, &InstanceStatus::is_live);
   for (ApplicationInstance& member : members) {
+    add_family_parents(group, member);
     member.is_live = answers >= (member.partitions.empty() ? std::ssize(members) : 1) &&
                      std::ranges::none_of(member.partitions, [&](const auto& partition) {
                        return group.unseen.contains(partition);
