@@ -3,11 +3,12 @@
 #include "apps/cli/iso_time.h"
 #include "apps/input/ascii.h"
 
+#include <weir/operators/internal/time_pattern.h>
+
 #include <fmt/core.h>
 
 #include <array>
 #include <chrono>
-#include <ctime>
 #include <ranges>
 #include <span>
 #include <vector>
@@ -48,46 +49,12 @@ Time iso_time(std::string_view text) {
   return time.ok() ? Time(*time) : std::nullopt;
 }
 
-// strptime() has no fractions. Removes the one that follows the seconds, and Python's %f.
-Timestamp take_fraction(std::string& text, std::string& pattern) {
-  const std::size_t seconds = std::min(pattern.find("%S"), pattern.find("%T"));
-  if (seconds == std::string::npos) {
-    return 0;
-  }
-  const std::string rest = pattern.substr(seconds + 2);
-  if (rest.starts_with(".%f") || rest.starts_with(",%f")) {
-    pattern.erase(seconds + 2, 3);
-  } else if (rest.starts_with('.') || rest.starts_with(',')) {
-    return 0;
-  }
-  std::tm ignored{};
-  const char* const end =
-      ::strptime(text.c_str(), pattern.substr(0, seconds + 2).c_str(), &ignored);
-  if (end == nullptr || (*end != '.' && *end != ',') || !is_digit(end[1])) {
-    return 0;
-  }
-  const auto point = static_cast<std::size_t>(end - text.c_str());
-  const std::size_t size =
-      std::min(text.find_first_not_of("0123456789", point + 1), text.size()) - point;
-  const Timestamp milliseconds =
-      whole_number(fmt::format("{:0<3.3}", text.substr(point + 1, size - 1))).value_or(0);
-  text.erase(point, size);
-  return milliseconds;
-}
-
-Time read_with_pattern(std::string text, std::string pattern) {
-  const Timestamp fraction = take_fraction(text, pattern);
-  std::tm parts{};
-  parts.tm_year = 70;
-  parts.tm_mday = 1;
-  const char* const end = ::strptime(text.c_str(), pattern.c_str(), &parts);
-  const Time day = midnight(parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday);
-  if (end != text.c_str() + text.size() || !day ||
-      parts.tm_year + 1900 < 100) {  // %Y takes "26" too
+Time read_with_pattern(const std::string& text, const std::string& pattern) {
+  const std::optional<internal::Iso8601Time> time = internal::read_time_pattern(text, pattern);
+  if (!time) {
     return std::nullopt;
   }
-  const Timestamp seconds = (Timestamp{parts.tm_hour} * 60 + parts.tm_min) * 60 + parts.tm_sec;
-  return *day + ((seconds - parts.tm_gmtoff) * 1000) + fraction;
+  return (time->seconds + std::chrono::floor<std::chrono::milliseconds>(time->fraction)).count();
 }
 
 // YYYYMMDDhhmm in the years 1900 to 2099.
@@ -232,13 +199,7 @@ std::optional<Timestamp> read_time_of_day(std::string_view text) {
 bool states_time_zone(std::string_view text, std::string_view format) {
   constexpr auto kNone = std::string_view::npos;
   if (format.find('%') != kNone) {
-    // strptime() skips the name that %Z stands for.
-    const std::string_view named = format.find("%Z") != kNone ? text : format;
-    const auto says_utc = [named](std::string_view utc) {
-      return named.ends_with(utc) || (utc.size() > 1 && named.find(utc) != kNone);
-    };
-    return format.find("%z") != kNone || format.find("%s") != kNone ||
-           std::ranges::any_of(std::array{"Z", "UTC", "GMT", "+00:00", "+0000"}, says_utc);
+    return internal::pattern_states_zone(text, format);
   }
   // After the first colon, these characters occur only in offsets and in Z, UTC and GMT.
   const auto is_of_zone = [](char byte) {
