@@ -12,7 +12,7 @@ set(weir_hot_sources
   "^log/server/broker/(connection|consumer_read|fetch_|produce_handler|router|wait_list)"
   "^log/server/socket/(connection\\.|event_loop|frame_buffer|response_queue|socket_stream|tcp_transport)"
   "^log/cluster/replica/(fetch|leader_state|replica\\.)"
-  "^state/(store|timed|spill)/" "^state/serde/(field_codec|json_|list_serde|serde\\.)"
+  "^state/(store|timed|spill)/" "^state/serde/(field_codec|json_|list_serde|scaled_number|serde\\.)"
   "^state/schemas/json_schema_(node|pattern\\.|validator)"
   "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
   "^operators/(task|window|join)/" "^operators/upgrade/(placement_|key_)"

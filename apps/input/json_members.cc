@@ -42,8 +42,8 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
     for (const state::TypeLayout& member : plain.arguments) {
       if (!member.arguments.empty()) {  // unless it is nested too deeply
         part.parts.push_back(
-            plan(member.arguments[0], member_path(path, member.name), times, depth + 1));
-        part.parts.back().name = member.name;
+            plan(member.arguments[0], member_path(path, member.member_name()), times, depth + 1));
+        part.parts.back().name = member.member_name();
       }
     }
   } else if (plain.is("map", 2)) {

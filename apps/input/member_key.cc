@@ -62,7 +62,8 @@ Result<std::optional<std::string>> key_of_member(ByteView value, const std::stri
   }
   const bool is_json = layout.starts_with("json");
   std::string text(found->text);
-  if (is_json || found->kind != ExportValue::Kind::kString) {
+  const bool keeps_digits = layout.starts_with("decimal<");
+  if (is_json || (found->kind != ExportValue::Kind::kString && !keeps_digits)) {
     WEIR_TRY_ASSIGN(text, canonical_json(*found));
   }
   if (!is_json && layout != "string") {

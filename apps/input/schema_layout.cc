@@ -20,7 +20,10 @@ SchemaField::Type field_type(const state::TypeLayout& type) {
   if (name == "float" || name == "double") {
     return SchemaField::Type::kDouble;
   }
-  if (type.is("timestamp", 2)) {
+  if (name == "decimal") {
+    return SchemaField::Type::kDecimal;
+  }
+  if (type.is("timestamp", 2) || type.is("epoch", 2)) {
     return SchemaField::Type::kTimestamp;
   }
   return name == "bool" ? SchemaField::Type::kBoolean : SchemaField::Type::kJson;
@@ -36,7 +39,8 @@ SchemaField field_of_type(const state::TypeLayout& type) {
 
 TimeUnit time_unit_of(const state::TypeLayout& type) {
   const std::vector<state::TypeLayout>& ratio = without_optional(&type)->arguments;
-  return {whole_number(ratio[0].name).value_or(1), whole_number(ratio[1].name).value_or(1)};
+  return {whole_number(ratio[0].name).value_or(1), whole_number(ratio[1].name).value_or(1),
+          without_optional(&type)->name == "epoch"};
 }
 
 SchemaLayout struct_layout(const state::TypeLayout& type) {
@@ -44,7 +48,7 @@ SchemaLayout struct_layout(const state::TypeLayout& type) {
   layout.is_struct = true;
   for (const state::TypeLayout& member : type.arguments) {
     SchemaField& field = layout.fields.emplace_back(field_of_type(member.arguments.front()));
-    field.name = member.name;
+    field.name = member.member_name();
     if (field.type == SchemaField::Type::kTimestamp) {
       layout.time_units[field.name] = time_unit_of(member.arguments.front());
     }

@@ -24,7 +24,7 @@ struct SchemaLayout {
 
 // Of a type in the layout of JsonSerde, such as "optional<int64>". It has no name.
 SchemaField field_of_type(const state::TypeLayout& type);
-// Requires: `type` is a timestamp, or an optional one.
+// Requires: `type` is a timestamp or an epoch, or an optional one.
 TimeUnit time_unit_of(const state::TypeLayout& type);
 // Requires: `type` is an object.
 SchemaLayout struct_layout(const state::TypeLayout& type);

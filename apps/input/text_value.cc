@@ -15,7 +15,7 @@ bool has_text_form(std::string_view layout) {
   constexpr std::array<std::string_view, 12> kLayouts{"string", "bytes",  "short",  "integer",
                                                       "long",   "float",  "double", "bool",
                                                       "uint16", "uint32", "uint64", "uint8"};
-  return std::ranges::count(kLayouts, layout) > 0;
+  return std::ranges::count(kLayouts, layout) > 0 || layout.starts_with("decimal<");
 }
 
 Result<std::string> bytes_of_text(std::string_view layout, std::string_view text) {

@@ -98,7 +98,7 @@ TimeColumn::TimeColumn(Kind kind, std::optional<TimeUnit> unit, TimeSpelling spe
       unit_(unit),
       spelling_(std::move(spelling)),
       has_pattern_(spelling_.date_format.find('%') != std::string::npos) {
-  if (unit && unit->denominator < kNanosPerSecond && spelling_.unit.empty()) {
+  if (unit && (unit->denominator < kNanosPerSecond || unit->is_epoch) && spelling_.unit.empty()) {
     const auto count_at = [&](int year) {
       return static_cast<std::int64_t>(start_of_year(year) / kNanosPerSecond * unit->denominator /
                                        unit->numerator);
@@ -328,7 +328,9 @@ CellText TimeColumn::convert_usual(std::string_view cell) {
   }
   CellText time = convert_iso(cell);
   if (time.text.empty() && counting_ != Counting::kSpreadsheetDays && !cell.starts_with('0')) {
-    const std::int64_t count = whole_number(cell).value_or(-1);
+    const bool takes_fraction = unit_ && unit_->is_epoch && plain_decimal_size(cell) == cell.size();
+    const std::int64_t count =
+        whole_number(takes_fraction ? cell.substr(0, cell.find('.')) : cell).value_or(-1);
     time.text = count >= usual_counts_.first && count < usual_counts_.second ? cell : "";
   }
   return time;

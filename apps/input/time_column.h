@@ -22,6 +22,7 @@ namespace weir::cli {
 struct TimeUnit {
   std::int64_t numerator = 1;
   std::int64_t denominator = 1;
+  bool is_epoch = false;  // the member reads any count, also with a fraction or in nanoseconds
 };
 
 // How the files of one command spell times.

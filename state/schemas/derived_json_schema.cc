@@ -25,6 +25,8 @@ class JsonSchemaDeriver {
                    ? json{{"type", "string"}, {"format", "date-time"}}
                    : typed("integer");
       case Kind::kFloat:
+      case Kind::kDecimal:
+      case Kind::kEpoch:
         return typed("number");
       case Kind::kString:
         return typed("string");

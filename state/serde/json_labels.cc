@@ -2,6 +2,8 @@
 
 #include "state/serde/json_scan.h"
 
+#include <weir/runtime/json_text.h>
+
 #include <algorithm>
 #include <memory>
 
@@ -27,7 +29,8 @@ const JsonWrittenLabel* make_written_labels(const JsonShape& shape, void* object
   auto labels = std::make_unique<JsonWrittenLabel[]>(shape.members.size());
   for (std::size_t i = 0; i < shape.members.size(); ++i) {
     const JsonMember& member = shape.members[i];
-    const std::string text = std::string(i == 0 ? "{\"" : ",\"").append(member.name).append("\":");
+    const std::string text =
+        std::string(i == 0 ? "{" : ",").append(json_string(member.name)).append(":");
     if (text.size() <= JsonWrittenLabel::kBytesMax) {
       labels[i].size = text.copy(labels[i].text.data(), text.size());
       labels[i].target = JsonTarget::of(&member, object);

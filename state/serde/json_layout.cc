@@ -1,3 +1,5 @@
+#include <weir/state/decimal.h>
+#include <weir/state/internal/type_layout.h>
 #include <weir/state/json_shape.h>
 #include <weir/state/serde.h>
 
@@ -29,7 +31,9 @@ std::string parts_layout(const JsonShape& shape, const EnclosingShapes& enclosin
   std::ranges::sort(parts);
   for (const JsonMember& member : shape.members) {
     const std::string type = shape_layout(member.shape(), enclosing);
-    parts.push_back(member.name.empty() ? type : compose_layout(member.name, {type}));
+    parts.push_back(member.name.empty()
+                        ? type
+                        : compose_layout(state::escape_member_name(member.name), {type}));
   }
   const char* name = shape.kind == JsonShape::Kind::kEnum    ? "enum"
                      : shape.kind == JsonShape::Kind::kTuple ? "tuple"
@@ -60,6 +64,10 @@ std::string shape_layout(const JsonShape& shape, EnclosingShapes enclosing) {
     case Kind::kMap:
       return compose_layout(
           "map", {shape_layout(shape.key(), enclosing), shape_layout(shape.element(), enclosing)});
+    case Kind::kDecimal:
+      return fmt::format("decimal<{}>", shape.scale);
+    case Kind::kEpoch:
+      return fmt::format("epoch<1,{}>", shape.tick_denominator / power_of_ten(shape.scale));
     case Kind::kConverted:
       return "any";
     default:

@@ -1,6 +1,8 @@
+#include "state/serde/json_number_texts.h"
 #include "state/serde/json_parser.h"
 #include "state/serde/json_scan.h"
 #include "state/serde/json_visitor.h"
+#include "state/serde/scaled_number.h"
 
 #include <weir/runtime/iso_8601.h>
 #include <weir/runtime/json_text.h>
@@ -10,6 +12,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <bitset>
 #include <cmath>
@@ -24,6 +27,8 @@ class ShapedJsonReader {
  public:
   using Element = simdjson::dom::element;
   using Kind = JsonShape::Kind;
+
+  explicit ShapedJsonReader(ByteView json) : numbers_(json) {}
 
   // The two most common kinds are inlined into the loops.
   bool read(const Element& element, const JsonShape& shape, void* value) {
@@ -66,6 +71,9 @@ class ShapedJsonReader {
                    : read_integer(element, shape, value);
       case Kind::kFloat:
         return read_float(element, shape, value);
+      case Kind::kDecimal:
+      case Kind::kEpoch:
+        return read_scaled(element, shape, value);
       case Kind::kEnum:
         return read_enum(element, shape, value);
       case Kind::kOptional:
@@ -154,6 +162,33 @@ class ShapedJsonReader {
     }
     shape.store(value, std::bit_cast<std::uint64_t>(number));
     return true;
+  }
+
+  static std::string scaled_requirement(std::string_view text, const JsonShape& shape) {
+    constexpr std::array<std::string_view, 4> kUnits{"nano", "micro", "milli", ""};
+    return shape.kind == Kind::kDecimal
+               ? decimal_requirement(parse_scaled(text, shape.scale).fit, shape.scale)
+               : fmt::format("a time from 1678 to 2261, in {}seconds since 1970",
+                             kUnits.at(static_cast<std::size_t>(shape.scale / 3)));
+  }
+
+  bool read_scaled(Element element, const JsonShape& shape, void* value) {
+    if (std::string_view text; is_ok(element.get(text))) {
+      return store_json_scaled(text, shape, value) ||
+             mismatch(element, scaled_requirement(text, shape));
+    }
+    std::string text = describe(element);  // exact for an integer
+    if (element.type() == simdjson::dom::element_type::DOUBLE) {
+      const std::optional<std::string_view> digits =
+          numbers_.find(element.get_double().value_unsafe(), shape.scale);
+      if (!digits) {
+        return fail("is too close to another number of the document, and must be a string");
+      }
+      text = *digits;
+    }
+    return store_json_scaled(text, shape, value) ||
+           fail(fmt::format("is {}, but must be {}", text.substr(0, kQuotedBytesMax),
+                            scaled_requirement(text, shape)));
   }
 
   // A number is accepted too, because nlohmann::json writes an enum that way by default.
@@ -288,6 +323,7 @@ class ShapedJsonReader {
     return shape.add(container, visitor);
   }
 
+  JsonNumberTexts numbers_;
   int depth_ = 0;
   std::string path_;
   std::string problem_;
@@ -316,7 +352,7 @@ Result<std::string> normalized_json(ByteView bytes) {
                    fmt::format("cannot read JSON: {} bytes are too many to parse", bytes.size()));
     }
   }
-  ShapedJsonReader reader;
+  ShapedJsonReader reader(bytes);
   return reader.read(*root, shape, value) ? Status() : Status(reader.error());
 }
 

@@ -2,8 +2,10 @@
 
 #include "state/serde/json_labels.h"
 #include "state/serde/json_visitor.h"
+#include "state/serde/scaled_number.h"
 
 #include <weir/runtime/json_text.h>
+#include <weir/state/decimal.h>
 
 #include <algorithm>
 #include <array>
@@ -285,6 +287,26 @@ class JsonScanner {
     return last;
   }
 
+  [[gnu::noinline]] const char* read_scaled(const char* at, const JsonShape& shape,
+                                            void* value) const {
+    if (std::string_view text; is_at(at, '"')) {
+      at = scan_string(at, text);
+      return at != nullptr && store_json_scaled(text, shape, value) ? at : nullptr;
+    }
+    Decimal decimal;
+    const char* const last = scan_decimal(at, decimal);
+    if (last == nullptr) {
+      return nullptr;
+    }
+    const int zeros = shape.scale - static_cast<int>(decimal.fraction_size);
+    if (std::int64_t number = 0;
+        decimal.is_short && zeros >= 0 &&
+        !__builtin_mul_overflow(decimal.digits, power_of_ten(zeros), &number)) {
+      return store_json_integer(*at == '-' ? -number : number, shape, value) ? last : nullptr;
+    }
+    return store_json_scaled({at, last}, shape, value) ? last : nullptr;
+  }
+
   [[gnu::noinline]] const char* read_enum(const char* at, const JsonShape& shape,
                                           void* value) const {
     std::string_view name;
@@ -320,6 +342,9 @@ class JsonScanner {
         return read_placed(at, shape.element(), shape.engage(value));
       case Kind::kTime:
         return read_time(at, shape, value);
+      case Kind::kDecimal:
+      case Kind::kEpoch:
+        return read_scaled(at, shape, value);
       case Kind::kBool:
         *static_cast<bool*>(value) = is_at(at, 't');
         return skip_word(at, is_at(at, 't') ? "true" : "false");
@@ -629,6 +654,18 @@ bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* valu
     return store_scaled_time(time, shape, value);
   }
   return store_json_integer(ticks, shape, value);
+}
+
+bool store_json_scaled(std::string_view text, const JsonShape& shape, void* value) {
+  using Fit = ScaledNumber::Fit;
+  const ScaledNumber number = parse_scaled(text, shape.scale);
+  const bool is_epoch = shape.kind == JsonShape::Kind::kEpoch;
+  if (is_epoch && number.fit == Fit::kNoNumber) {
+    const std::optional<Iso8601Time> time = parse_iso_8601(text);
+    return time && store_json_time(*time, shape, value);
+  }
+  return (number.fit == Fit::kExact || (is_epoch && number.fit == Fit::kRoundedDown)) &&
+         store_json_integer(number.unscaled, shape, value);
 }
 
 bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {

@@ -81,6 +81,9 @@ inline std::int64_t smallest_json_integer(const JsonShape& shape) {
 // Rounds down to the unit of the time point. False if the time is out of its range.
 bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* value);
 
+// Stores the text of a number or string in a kDecimal or kEpoch. False if it does not fit.
+bool store_json_scaled(std::string_view text, const JsonShape& shape, void* value);
+
 // Reads a document with simdjson, and explains every error.
 Status parse_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
 

@@ -2,6 +2,7 @@
 #include "state/serde/json_labels.h"
 #include "state/serde/json_scan.h"
 #include "state/serde/json_visitor.h"
+#include "state/serde/scaled_number.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/state/buffered_output.h>
@@ -69,6 +70,10 @@ class ShapedJsonWriter {
         return true;
       case Kind::kFloat:
         return write_float(std::bit_cast<double>(shape.load(value)));
+      case Kind::kDecimal:
+      case Kind::kEpoch:
+        write_scaled(shape, word_at<std::int64_t>(static_cast<char*>(value)));
+        return true;
       case Kind::kEnum:
         return write_enum(shape, shape.load(value));
       case Kind::kOptional:
@@ -177,6 +182,15 @@ class ShapedJsonWriter {
                     (nanos % kPerSecond) + (rounds_down ? kPerSecond : 0));
   }
 
+  // A decimal has all its places, and an epoch only those that it needs.
+  [[gnu::noinline]] void write_scaled(const JsonShape& shape, std::int64_t unscaled) {
+    int scale = shape.scale;
+    for (; shape.kind == Kind::kEpoch && scale > 0 && unscaled % 10 == 0; --scale) {
+      unscaled /= 10;
+    }
+    out_.advance(put_scaled(unscaled, scale, out_.room(kJsonNumberBytesMax)));
+  }
+
   bool write_float(double number) {
     if (!std::isfinite(number)) {
       return fail("is NaN or infinity");
@@ -274,9 +288,9 @@ class ShapedJsonWriter {
                                       void* object) {
     const JsonMember& member = *label.target.member;
     if (label.size == 0) {
-      out_ += &member == shape.members.data() ? "{\"" : ",\"";
-      out_ += member.name;
-      out_ += "\":";
+      out_ += &member == shape.members.data() ? '{' : ',';
+      write_any_string(member.name);
+      out_ += ':';
     }
     ++depth_;
     const bool is_written = write(member.shape(), member.locate(object));

@@ -1,4 +1,7 @@
+#include "state/serde/scaled_number.h"
+
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/decimal.h>
 #include <weir/state/serde.h>
 
 #include <fmt/core.h>
@@ -54,6 +57,13 @@ std::string registry_prefix_hint(ByteView bytes) {
 
 void throw_serde_error(const std::string& message) {
   throw SerdeError(message);
+}
+
+// An arithmetic operator cannot return a Result.
+void throw_decimal_overflow(int scale) {
+  throw std::overflow_error(
+      fmt::format("a result of type Decimal<{}> is not {}; use fewer decimal places", scale,
+                  decimal_requirement(ScaledNumber::Fit::kOutOfRange, scale)));
 }
 
 std::string named_layout(std::string_view serde_name) {

@@ -1,7 +1,9 @@
+#include "state/serde/json_parser.h"
 #include "state/serde/protobuf_text.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/decimal.h>
 #include <weir/state/internal/type_layout.h>
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
@@ -137,6 +139,33 @@ Decoded format_time_point(const TypeLayout& type, ByteView bytes) {
                      fraction);
 }
 
+// Nullopt for other types.
+std::optional<int> decimal_scale(const TypeLayout& type) {
+  const int scale =
+      type.is("decimal", 1) ? parse_whole<int>(type.arguments[0].name).value_or(-1) : -1;
+  return scale >= 0 && scale <= weir::internal::kDecimalScaleMax ? std::optional(scale)
+                                                                 : std::nullopt;
+}
+
+bool has_exact_fraction(const TypeLayout& type) {
+  return decimal_scale(type) || type.is("epoch", 2) ||
+         std::ranges::any_of(type.arguments, has_exact_fraction);
+}
+
+// A parsed document holds a fraction as a double, which would change the digits of an exact one.
+Decoded format_json(const TypeLayout& type, ByteView bytes) {
+  if (has_exact_fraction(type) && weir::internal::JsonParser().parse(bytes)) {
+    std::string compact(bytes.size() + simdjson::SIMDJSON_PADDING, '\0');
+    if (std::size_t size = 0;
+        simdjson::minify(bytes.data(), bytes.size(), compact.data(), size) == simdjson::SUCCESS) {
+      compact.resize(size);
+      return compact;
+    }
+  }
+  const Result<nlohmann::json> document = weir::internal::parse_json_document(bytes);
+  return document.ok() ? Decoded(document->dump()) : std::nullopt;
+}
+
 // The text of a type without parts. A custom serde's bytes are shown if they are printable.
 Decoded format_scalar(const TypeLayout& type, ByteView bytes) {
   if (const NumberType* number = find_number_type(type.name)) {
@@ -144,6 +173,10 @@ Decoded format_scalar(const TypeLayout& type, ByteView bytes) {
   }
   if (type.is("timestamp", 2)) {
     return format_time_point(type, bytes);
+  }
+  if (const std::optional<int> scale = decimal_scale(type);
+      scale && bytes.size() == sizeof(std::int64_t)) {
+    return weir::internal::decimal_text(load_be<std::int64_t>(bytes.data()), *scale);
   }
   const auto is_control = [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; };
   const bool is_text = type.name == "string" || (type.name == "custom" && is_utf8(bytes) &&
@@ -250,8 +283,7 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
     return protobuf_fields_json(bytes);
   }
   if (type.name == "json") {
-    const Result<nlohmann::json> document = weir::internal::parse_json_document(bytes);
-    return document.ok() ? Decoded(document->dump()) : std::nullopt;
+    return format_json(type, bytes);
   }
   const auto* avro = avro_format(type);
   return avro != nullptr ? avro->to_json(bytes) : std::nullopt;
@@ -259,8 +291,8 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
 
 std::string render_json(const TypeLayout& type, ByteView bytes) {
   if (const Decoded text = format_scalar(type, bytes)) {
-    const bool is_literal = find_number_type(type.name) != nullptr && !text->ends_with("inf") &&
-                            !text->ends_with("nan");
+    const bool is_literal = (find_number_type(type.name) != nullptr || decimal_scale(type)) &&
+                            !text->ends_with("inf") && !text->ends_with("nan");
     return is_literal ? *text : json_bytes(ByteView(*text));
   }
   const Decoded json = render_composite(type, bytes);
@@ -294,6 +326,12 @@ Result<std::string> value_bytes(std::string_view layout, std::string_view text) 
   const std::string_view name = type.name;
   if (name == "string") {
     return std::string(text);
+  }
+  if (const std::optional<int> scale = decimal_scale(type)) {
+    WEIR_TRY_ASSIGN(const std::int64_t unscaled, weir::internal::unscaled_decimal(text, *scale));
+    std::string bytes;
+    weir::internal::write_member(unscaled, bytes);
+    return bytes;
   }
   const NumberType* number = find_number_type(name == "timestamp" ? "long" : name);
   const auto encode = number != nullptr ? number->encode : encode_hex;

@@ -1,5 +1,9 @@
 #include <weir/state/internal/type_layout.h>
 
+#include <fmt/core.h>
+
+#include <charconv>
+
 namespace weir::state {
 namespace {
 
@@ -19,6 +23,27 @@ std::size_t length_of_rest(std::string_view text) {
 }
 
 }  // namespace
+
+std::string escape_member_name(std::string_view name) {
+  std::string escaped;
+  for (const char c : name) {
+    const bool is_special = std::string_view("<>,@%").find(c) != std::string_view::npos;
+    escaped += is_special ? fmt::format("%{:02x}", static_cast<int>(c)) : std::string(1, c);
+  }
+  return escaped;
+}
+
+std::string TypeLayout::member_name() const {
+  std::string plain;
+  for (std::size_t at = 0; at < name.size(); ++at) {
+    plain += name[at];
+    if (name[at] == '%' && at + 2 < name.size()) {
+      std::from_chars(name.data() + at + 1, name.data() + at + 3, plain.back(), 16);
+      at += 2;
+    }
+  }
+  return plain;
+}
 
 TypeLayout take_layout(std::string_view& text, int depth) {
   TypeLayout type{text.substr(0, text.find_first_of("<>,@"))};

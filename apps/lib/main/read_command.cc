@@ -7,7 +7,6 @@
 #include "apps/lib/main/run_files.h"
 
 #include <weir/runtime/json_text.h>
-#include <weir/state/json_document.h>
 
 #include <fmt/core.h>
 #include <fmt/ranges.h>
@@ -27,14 +26,7 @@ std::string columns_of(const std::string& json) {
   std::vector<std::string> columns;
   std::ranges::transform(plain_strings(json), std::back_inserter(columns), cli::escaped);
   if (columns.empty()) {
-    const Result<nlohmann::json> parsed = internal::parse_json_document(json);
-    if (!parsed.ok()) {
-      return cli::escaped(json);
-    }
-    for (const nlohmann::json& element : *parsed) {  // a string is its own element
-      columns.push_back(
-          cli::escaped(element.is_string() ? element.get<std::string>() : element.dump()));
-    }
+    std::ranges::transform(element_texts(json), std::back_inserter(columns), cli::escaped);
   }
   return fmt::format("{}", fmt::join(columns, "\t"));
 }

@@ -1,5 +1,6 @@
 #include "apps/lib/main/record_order.h"
 
+#include "apps/input/object_splitter.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <weir/runtime/endian.h>
@@ -78,6 +79,20 @@ std::vector<std::string_view> plain_strings(std::string_view json) {
     json.remove_prefix(is_plain ? end + 2 : 0);
   }
   return {};
+}
+
+std::vector<std::string> element_texts(std::string_view json) {
+  cli::ObjectSplitter splitter;
+  const Result<ExportValue> whole = splitter.split(json);
+  if (!whole.ok() || whole->kind != ExportValue::Kind::kArray || !splitter.split_array(json).ok()) {
+    return {std::string(whole.ok() ? whole->text : json)};
+  }
+  std::vector<std::string> texts;
+  for (const ExportMember& element : splitter.members()) {
+    const bool is_string = element.value.kind == ExportValue::Kind::kString;
+    texts.emplace_back(is_string ? element.value.text : element.value.json);
+  }
+  return texts;
 }
 
 std::string output_json(std::string_view layout, const std::optional<std::string>& bytes) {

@@ -24,6 +24,10 @@ std::string output_json(std::string_view layout, const std::optional<std::string
 // for other JSON, and if a string has an escape sequence.
 std::vector<std::string_view> plain_strings(std::string_view json);
 
+// The elements of any JSON array, with the digits of their numbers, and strings without quotation
+// marks and escapes. Other JSON is its own element.
+std::vector<std::string> element_texts(std::string_view json);
+
 // Puts the records of an output topic into the order of FileRun::outputs.
 // Bounds and errors: those of cli::SortedRows.
 class OrderedOutput {

@@ -7,12 +7,15 @@
 #include <weir/log/shared_log.h>
 #include <weir/operators/app.h>
 #include <weir/operators/lanes.h>
+#include <weir/operators/parse_time.h>
 #include <weir/operators/processor.h>
 #include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/session.h>
 #include <weir/operators/stream_builder.h>
 #include <weir/runtime/session_settings.h>
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/decimal.h>
+#include <weir/state/epoch.h>
 #include <weir/state/field_codec.h>
 
 /// @file

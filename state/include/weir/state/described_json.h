@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/state/decimal.h>
+#include <weir/state/epoch.h>
 #include <weir/state/json_document.h>
 #include <weir/state/json_shape.h>
 #include <weir/state/serde.h>
@@ -147,6 +149,23 @@ constexpr JsonShape json_number_shape(JsonShape::Kind kind) {
   return shape;
 }
 
+template <class T>
+constexpr JsonShape json_scaled_shape() {
+  static_assert(sizeof(T) == sizeof(std::int64_t) && std::is_trivially_copyable_v<T>);
+  JsonShape shape{.kind = JsonShape::Kind::kDecimal, .size = sizeof(T), .is_signed = true};
+  if constexpr (kIsEpoch<T>) {
+    shape.kind = JsonShape::Kind::kEpoch;
+    shape.tick_numerator = T::period::num;
+    shape.tick_denominator = T::period::den;
+    while (power_of_ten(shape.scale) * T::CountPeriod::den < T::period::den) {
+      ++shape.scale;
+    }
+  } else {
+    shape.scale = T::kScale;
+  }
+  return shape;
+}
+
 template <template <class...> class List, class... Described>
 constexpr auto json_enumerators(List<Described...> /*enumerators*/) {
   return std::array<JsonEnumerator, sizeof...(Described)>{JsonEnumerator{
@@ -157,8 +176,15 @@ template <class T>
 inline constexpr auto kJsonEnumerators =
     json_enumerators(boost::describe::describe_enumerators<T>());
 
+// Selects the function that WEIR_JSON_NAME declares, which argument-dependent lookup finds.
+template <auto Pointer>
+struct JsonNameOf {};
+
 template <class T, auto Pointer>
 constexpr JsonMember json_member(std::string_view name) {
+  if constexpr (requires(const T* object) { weir_json_name(object, JsonNameOf<Pointer>()); }) {
+    name = weir_json_name(static_cast<const T*>(nullptr), JsonNameOf<Pointer>());
+  }
   using Member = std::remove_reference_t<decltype(std::declval<T&>().*Pointer)>;
   return {name, json_shape_of<Member>,
           [](void* object) -> void* { return &(static_cast<T*>(object)->*Pointer); },
@@ -178,6 +204,12 @@ template <class T>
 inline constexpr auto kJsonMembers =
     json_members<T>(boost::describe::describe_members<T, boost::describe::mod_any_access |
                                                              boost::describe::mod_inherited>());
+
+template <class T>
+constexpr bool has_unique_json_names() {
+  return std::ranges::adjacent_find(kJsonMembers<T>, {}, &JsonMember::name) ==
+         kJsonMembers<T>.end();
+}
 
 template <class T>
 inline constinit JsonLabels json_labels;
@@ -302,6 +334,8 @@ constexpr JsonShape make_json_shape() {
     return json_number_shape<T>(Kind::kTime);
   } else if constexpr (std::floating_point<T>) {
     return json_number_shape<T>(Kind::kFloat);
+  } else if constexpr (kIsDecimal<T> || kIsEpoch<T>) {
+    return json_scaled_shape<T>();
   } else if constexpr (DescribedEnum<T>) {
     JsonShape shape = json_number_shape<T>(Kind::kEnum);
     shape.enumerators = kJsonEnumerators<T>;
@@ -311,6 +345,7 @@ constexpr JsonShape make_json_shape() {
   } else if constexpr (kIsTupleLike<T>) {
     return {.kind = Kind::kTuple, .members = kJsonTupleElements<T>};
   } else if constexpr (DescribedStruct<T>) {
+    static_assert(has_unique_json_names<T>(), "WEIR_JSON_NAME gives two members the same name");
     return {.kind = Kind::kObject, .members = kJsonMembers<T>, .labels = &json_labels<T>};
   } else if constexpr (!JsonContainer<T>) {
     return json_converted_shape<T>();

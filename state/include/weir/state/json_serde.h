@@ -128,3 +128,17 @@ struct Serde<nlohmann::json> : JsonSerde<nlohmann::json> {};
   static_assert(::weir::internal::describes_all_members<Type>(),                            \
                 "WEIR_JSON must list every member of " #Type "; the others would be lost"); \
   [[maybe_unused]] inline void weir_json_marker(::std::type_identity<Type> /*type*/) {}
+
+/// Gives a member another name in JSON and in the header of CSV. Use it next to `WEIR_JSON`.
+///
+/// @code
+/// struct Air { double co; };
+/// WEIR_JSON(Air, co)
+/// WEIR_JSON_NAME(Air, co, "CO(GT)")
+/// @endcode
+#define WEIR_JSON_NAME(Type, member, name)                                              \
+  static_assert(!::std::string_view(name).empty(), "WEIR_JSON_NAME needs a name");      \
+  [[maybe_unused]] constexpr ::std::string_view weir_json_name(                         \
+      const Type* /*object*/, ::weir::internal::JsonNameOf<&Type::member> /*member*/) { \
+    return name;                                                                        \
+  }

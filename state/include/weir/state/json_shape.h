@@ -72,6 +72,8 @@ struct JsonShape {
     kTuple,
     kObject,
     kConverted,  // by nlohmann::json
+    kDecimal,
+    kEpoch,
   };
 
   Kind kind = Kind::kBool;
@@ -109,6 +111,10 @@ struct JsonShape {
 
   // kObject.
   JsonLabels* labels = nullptr;
+
+  // kDecimal and kEpoch. The value consists of an int64_t, which is the number times 10^scale. A
+  // kEpoch also has the fields of a kTime in nanoseconds, except for load() and store().
+  int scale = 0;
 };
 
 // Whether a time is written as ISO 8601 text and never read from a number. The nanoseconds of

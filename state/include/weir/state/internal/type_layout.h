@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -14,7 +15,12 @@ struct TypeLayout {
   bool is(std::string_view wanted, std::size_t count) const {
     return name == wanted && arguments.size() == count;
   }
+  // Of an argument of "object<...>": its name in JSON.
+  std::string member_name() const;
 };
+
+// The name of a JSON member within a layout, where the characters "<>,@%" are percent-encoded.
+std::string escape_member_name(std::string_view name);
 
 // Removes one layout from the front of `text`.
 TypeLayout take_layout(std::string_view& text, int depth = 0);
