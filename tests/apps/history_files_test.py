@@ -318,6 +318,67 @@ class Forms(JobCase):
         self.assertEqual(self.weir("consume", "in"), noise + separated)
 
 
+class MemberTypes(JobCase):
+    CSV = ('price,"Fee, <%20>",2nd time\n'
+           "46116860184273879.03,,1772439000.25\n"
+           '"$1,234.5",1e-4,1772438400\n'
+           "-0.100,2,2026-03-02T08:05:00.000000001Z\n")
+    JSON = ('{"2nd time":1772438400,"Fee, <%20>":0.0001,"price":1234.50}',
+            '{"2nd time":1772438700.000000001,"Fee, <%20>":2.0000,"price":-0.10}',
+            '{"2nd time":1772439000.25,"Fee, <%20>":null,"price":46116860184273879.03}')
+
+    def test_csv_and_json_lines_keep_names_and_digits(self):
+        self.assertEqual(self.values("fills", self.CSV), list(self.JSON))
+        self.assert_said("'$1,234.5' is read as 1234.5")
+        self.assertEqual(self.stderr.count("warning"), 1)
+        self.assertEqual(self.values("fills", "\n".join(reversed(self.JSON)), name="in.jsonl"), list(self.JSON))
+        self.assertEqual(self.values("fills", '{"price":"7","2nd time":"1772439000.5"}', name="in.jsonl"),
+                         ['{"2nd time":1772439000.5,"Fee, <%20>":null,"price":7.00}'])
+        self.assertEqual(self.values("fills", "price;2nd time\n1,5;1772439000\n"),
+                         ['{"2nd time":1772439000,"Fee, <%20>":null,"price":1.50}'])
+
+    def test_binary_keys_and_values_keep_their_digits(self):
+        self.assertEqual(self.rows("prices", "--read", self.file("in.csv", self.CSV), "--key", "price"),
+                         [("1234.50", "2469.00", "2026-03-02T08:00:00Z"),
+                          ("-0.10", "-0.20", "2026-03-02T08:05:00.000000001Z"),
+                          ("46116860184273879.03", "92233720368547758.06", "2026-03-02T08:10:00.25Z")])
+
+    def test_a_cell_is_never_rounded(self):
+        path = self.file("in.csv", f"price,2nd time\n1,{EIGHT}\n1.005,{EIGHT}\n")
+        self.assert_fails(1, "in.csv:3", program="fills", arguments=("--read", path))
+        self.assert_said("'/price' is 1.005, but must be a number with at most 2 decimal places")
+
+    def test_loaded_rows_are_exported_with_their_names_and_digits(self):
+        self.run_program("fills", "--load", self.file("in.csv", self.CSV), "--until-end")
+        for form, parts in (("jsonl", self.JSON),
+                            ("csv", ('2nd time,"Fee, <%20>",price', "1772438400,0.0001,1234.50",
+                                     "1772439000.25,,46116860184273879.03"))):
+            folder = pathlib.Path(self.folder, form)
+            self.weir("export", "out", "--to-dir", str(folder), "--format", form)
+            text = "".join(path.read_text() for path in folder.rglob(f"*.{form}"))
+            for part in parts:
+                self.assertIn(part, text)
+
+
+class TextLogs(JobCase):
+    LOG = ("[02/Mar/2026:10:10:00 +0100] /cart\n[02/Mar/2026:08:10:00 +0000] /cart\n"
+           "[02/Mar/2026:03:59:59 -0500] /cart\n[02/Mar/2026:08:20:00 +0000] /home\n")
+    HITS = (("/cart", window("02T08", 2)), ("/cart", window("02T09", 1)), ("/home", window("02T08", 1)))
+
+    def test_lines_are_processed_by_their_parsed_times(self):
+        path = self.file("access.log", self.LOG)
+        self.assertEqual(sorted(self.rows("hits", "--read", path)), list(self.HITS))
+        self.run_program("hits", "--load", path, "--partitions", "4", "--finish")
+        self.assertEqual(sorted(self.stored()), list(self.HITS))
+
+    def test_rejected_lines_follow_the_error_policy(self):
+        path = self.file("access.log", self.LOG + "[30/Feb/2026:08:20:00 +0000] /home\nrestarted\n")
+        self.assert_fails(1, "access.log:5", program="hits", arguments=("--read", path))
+        self.assert_said('rejected the line "[30/Feb/2026:08:20:00 +0000] /home"', "does not match", SKIP[1])
+        self.assertEqual(sorted(self.rows("hits", "--read", path, *SKIP)), list(self.HITS))
+        self.assert_said("dropped 2 records with reason deserialization")
+
+
 class RepeatedLayouts(JobCase):
     """The readers remember the layout of a line and the offset of a day. The next line may differ."""
 

@@ -135,7 +135,7 @@ std::size_t SortedInput::concurrency(const InputSource& source) const {
 Status SortedInput::skip(const Error& problem, std::uint64_t line) {
   const bool is_of_time =
       problem.code() == Errc::kHandlerThrew || problem.code() == Errc::kInvalidTimestamp;
-  if (is_of_time) {
+  if (is_of_time || problem.code() == Errc::kInvalidConfig) {
     return Error(problem).with_context(notices_.place(line));
   }
   if (policies_.deserialization == ErrorResponse::kFail) {

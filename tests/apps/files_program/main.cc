@@ -50,6 +50,20 @@ struct Forms {
 };
 WEIR_JSON(Forms, text, co_gt, namespace_, s, ms, ns, day, sales)
 
+struct Fill {
+  weir::Decimal<2> price;
+  std::optional<weir::Decimal<4>> fee;
+  weir::Epoch<std::ratio<1>> at;
+};
+WEIR_JSON(Fill, price, fee, at)
+WEIR_JSON_NAME(Fill, fee, "Fee, <%20>")
+WEIR_JSON_NAME(Fill, at, "2nd time")
+
+struct Hit {
+  Text path;
+  std::chrono::sys_seconds at;
+};
+
 namespace {
 
 constexpr weir::Topic<Text, Text> kOut{"out"};
@@ -290,6 +304,42 @@ void ticks(weir::StreamBuilder& builder) {
       .to(kOut);
 }
 
+void fills(weir::StreamBuilder& builder) {
+  builder.from(weir::Topic<Text, Fill>{"in"}, &Fill::at).to(weir::Topic<Text, Fill>{"out"});
+}
+
+void prices(weir::StreamBuilder& builder) {
+  using Price = weir::Decimal<2>;
+  builder.from(weir::Topic<Price, Fill>{"in"}, &Fill::at)
+      .map_values([](const Fill& fill) { return std::pair(fill.price * 2, fill.at); })
+      .to(weir::Topic<Price, std::pair<Price, weir::Epoch<std::ratio<1>>>>{"out"});
+}
+
+// "[15/Mar/2026:16:00:00 +0100] /cart"
+weir::Result<Hit> parse_hit(std::string_view line) {
+  const std::size_t end = line.find("] ");
+  if (!line.starts_with('[') || end == std::string_view::npos) {
+    return weir::Error(weir::Errc::kInvalidArgument, "it has no time");
+  }
+  WEIR_TRY_ASSIGN(const auto at, weir::parse_time<std::chrono::seconds>(line.substr(1, end - 1),
+                                                                        "%d/%b/%Y:%H:%M:%S %z"));
+  return Hit{Text(line.substr(end + 2)), at};
+}
+
+void hits(weir::StreamBuilder& builder) {
+  builder.from(weir::Topic<Text, Text>{"in"}, parse_hit, &Hit::at)
+      .group_by(&Hit::path)
+      .windowed_by(weir::TimeWindows::tumbling(hours(1), weir::kNoGrace))
+      .emit(weir::Emit::kOnClose)
+      .count(weir::WindowStore<Text, std::int64_t>{"hits"})
+      .to_stream()
+      .map([](const weir::Windowed<Text>& window, std::int64_t count) {
+        return std::pair(window.key,
+                         fmt::format("{} {}", weir::event_time_text(window.start), count));
+      })
+      .to(kOut);
+}
+
 void lines(weir::StreamBuilder& builder) {
   builder.from(weir::Topic<Text, Text>{"in"}).to(kOut);
 }
@@ -325,6 +375,9 @@ int main(int argc, char** argv) {
       {"batches", jobs::batches},
       {"forms", jobs::forms},
       {"ticks", jobs::ticks},
+      {"fills", jobs::fills},
+      {"prices", jobs::prices},
+      {"hits", jobs::hits},
       {"lines", jobs::lines},
       {"prints", jobs::prints}};
   weir::StreamBuilder builder;

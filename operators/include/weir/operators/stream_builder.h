@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/parsed_source.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/timed_source.h>
 #include <weir/operators/internal/usage.h>
@@ -100,6 +101,20 @@ class StreamBuilder {
                       internal::SourceProbe<K, V, F>(time_of));
   }
   ///@}
+  /// Reads lines of text as a stream of parsed values, such as the entries of a log file.
+  ///
+  /// `parse` takes a `std::string_view` and returns a `std::optional<V>` or a `Result<V>`, which
+  /// must not refer to the line. `time_of` takes that value and returns its event time. If `parse`
+  /// returns no value or throws, the line follows the policy for deserialization errors
+  /// (`docs/reference/files.md`).
+  template <class K, internal::LineParser Parse, class F, class V = internal::ParsedLine<Parse>>
+    requires internal::TimeFunction<F, K, V> && internal::TakesValue<F, K, V>
+  Stream<K, V> from(Topic<K, std::string> topic, Parse parse, F time_of) {
+    const auto source = std::make_shared<internal::ParsedSourceFactory<K, Parse, F>>(
+        std::move(parse), std::move(time_of));
+    const Stream<K, std::string> lines = add_stream({topic}, source, source->probe());
+    return {internal::Access::handle(lines), internal::kHasContextSerde<K>};
+  }
 
   /// Reads a topic as a table that is materialized in `store`.
   ///
@@ -192,7 +207,9 @@ class StreamBuilder {
   /// @cond INTERNAL
   WEIR_USAGE(from,
              "from(Topic<K, V>[, f]): f returns milliseconds since 1970 or a sys_time and "
-             "takes " WEIR_RECORD_FUNCTION);
+             "takes " WEIR_RECORD_FUNCTION
+             ". from(Topic<K, std::string>, parse, f): parse takes a std::string_view and returns "
+             "a std::optional<V> or a Result<V>, and f takes (const V&)");
   /// @endcond
 
  private:

@@ -51,6 +51,7 @@ class SourceField {
     }
     return reread_field(bytes.view(), field_, context);
   }
+  void assign(PlainOf<T> value) { field_.emplace(std::move(value)); }
   // For a value that nothing reads.
   void assume(NullableBytes bytes) {
     if (bytes.is_null()) {
