@@ -121,7 +121,8 @@ Result<std::unique_ptr<StoreLifecycle>> AppCore::open_store(const StorePool::Id&
       .store = {.name = name,
                 .mode = store_mode_of(options_),
                 .hot_bytes_max = static_cast<std::size_t>(options_.store_hot_max_bytes),
-                .schema = plan().store(name).schema},
+                .schema = plan().store(name).schema,
+                .key_layout = plan().store(name).layout.key},
       .changelog = {internal_topic_name(options_.application_id, changelog_name(name)), partition},
       .database = directory_->database(),
       .executor = &environment_.executor};

@@ -5,6 +5,7 @@
 #include <weir/runtime/assert.h>
 #include <weir/runtime/internal/keyed_sink.h>
 #include <weir/runtime/murmur2.h>
+#include <weir/state/serde_text.h>
 
 #include <fmt/core.h>
 
@@ -168,6 +169,11 @@ void SinkBuffer::send(std::uint32_t partition, std::span<const RecordRef> record
   const bool is_record = code == Errc::kRecordTooLarge || code == Errc::kInvalidTimestamp ||
                          code == Errc::kInvalidRecord;
   const bool is_dead_letter = task_.writes_dead_letters_to(*this);
+  if (code == Errc::kRecordTooLarge) {
+    const RecordRef& largest =
+        *std::ranges::max_element(records, {}, [](const auto& one) { return one.value.size(); });
+    sent = std::move(sent).error().with_context("key " + state::key_excerpt({}, largest.key));
+  }
   Error error = explain_refused_timestamp(std::move(sent).error())
                     .with_context(fmt::format("{} topic '{}'",
                                               is_record && is_dead_letter

@@ -169,12 +169,14 @@ state::KeyValueStore& TopologyTestDriver::State::open_store(const std::string& n
   const std::string changelog =
       internal::internal_topic_name(options.application_id, internal::changelog_name(name));
   std::unique_ptr<internal::StoreLifecycle>& store = stores[name];
-  store = internal::StoreLifecycle::open({.store = {.name = name,
-                                                    .mode = state::StoreMode::kMemory,
-                                                    .schema = topology.plan().store(name).schema,
-                                                    .deletes_expired_rows = false},
-                                          .changelog = {changelog, PartitionId(0)}},
-                                         clock)
+  store = internal::StoreLifecycle::open(
+              {.store = {.name = name,
+                         .mode = state::StoreMode::kMemory,
+                         .schema = topology.plan().store(name).schema,
+                         .deletes_expired_rows = false,
+                         .key_layout = topology.plan().store(name).layout.key},
+               .changelog = {changelog, PartitionId(0)}},
+              clock)
               .value();
   WEIR_ASSERT(store->attach(committer).ok());
   registry->publish(store->store(), PartitionId(0), 1);

@@ -308,6 +308,14 @@ std::string value_json(std::string_view layout, ByteView bytes) {
   return render_json(take_layout(layout), bytes);
 }
 
+std::string key_excerpt(std::string_view layout, NullableBytes key) {
+  constexpr std::size_t kBytesMax = 200;
+  if (key.size() > kBytesMax) {
+    return json_bytes(key.view().substr(0, kBytesMax)) + "...";
+  }
+  return layout.empty() || key.is_null() ? json_bytes(key) : value_json(layout, key.view());
+}
+
 std::string value_text(std::string_view layout, ByteView bytes) {
   const TypeLayout type = take_layout(layout);
   const auto* avro = avro_format(type);

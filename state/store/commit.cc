@@ -1,5 +1,6 @@
 #include "state/store/checkpoint_job.h"
 #include "state/store/entries.h"
+#include "state/store/large_values.h"
 #include "state/store/ordered_index.h"
 #include "state/store/radix_sort.h"
 #include "state/store/row_codec.h"
@@ -149,7 +150,8 @@ Status KeyValueStore::write_changelog(RecordSink& sink, SinkTopic topic, Partiti
           codec_->to_changelog(std::span(batch).first(filled));
       if (Status sent = records.empty() ? Status() : sink.send(topic, partition, records);
           !sent.ok()) {
-        return std::move(sent).error().with_context("changelog of store " + options_.name);
+        return explain_changelog_error(options_, std::move(sent).error(),
+                                       std::span(scope_).subspan(i + 1 - filled, filled));
       }
       metrics_.changelog_records.add(records.size());
       filled = 0;

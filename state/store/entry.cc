@@ -1,3 +1,5 @@
+#include "state/store/large_values.h"
+
 #include <weir/state/key_value_store.h>
 
 #include <fmt/core.h>
@@ -106,6 +108,9 @@ Status KeyValueStore::put_slow(Entry* entry, NullableBytes value, Timestamp time
 }
 
 void KeyValueStore::write_open(Entry* entry, NullableBytes value, Timestamp timestamp) {
+  if (value.size() >= kLargeValueBytes) [[unlikely]] {
+    note_large_write(options_, *entry, value.size(), large_appends_);
+  }
   if (entry->open_size == kNone) {
     join_scope(entry);
   }

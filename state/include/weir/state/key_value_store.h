@@ -50,6 +50,7 @@ struct StoreOptions {
   bool deletes_expired_rows = true;
   /// If false, the store counts toward the MemoryBudget, but evicts rows only at `hot_bytes_max`.
   bool yields_memory = true;
+  std::string key_layout = {};  ///< The layout of the keys' type, with which messages show a key.
 };
 
 /// A borrowed value with its timestamp.
@@ -509,6 +510,7 @@ class KeyValueStore {
   // The commit scope.
   std::vector<Entry*> scope_;  // in order of first change
   std::size_t scope_bytes_ = 0;
+  std::uint64_t large_appends_ = 0;  // see large_values.h
   std::uint64_t changelog_bytes_ = 0;
   std::uint8_t scope_epoch_ = 1;
   bool changelog_begun_ = false;    // part of the scope may be in the log

@@ -30,4 +30,9 @@ std::string value_text(std::string_view layout, ByteView bytes);
 /// Errors: `kInvalidArgument`.
 Result<std::string> value_bytes(std::string_view layout, std::string_view text);
 
+/// @cond INTERNAL
+// A key for a message, as JSON of limited length. `layout` is empty if it is not known.
+std::string key_excerpt(std::string_view layout, NullableBytes key);
+/// @endcond
+
 }  // namespace weir::state
