@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <cxxabi.h>
 #include <memory>
+#include <stdexcept>
 #include <typeinfo>
 #include <utility>
 
@@ -72,6 +73,16 @@ Error current_function_error() {
 void throw_returned(Error error) {
   // NOLINTNEXTLINE(hicpp-exception-baseclass): must pass a processor's catch (std::exception&)
   throw ReturnedError{std::move(error)};
+}
+
+void rethrow_in_context(const std::string& context) {
+  try {
+    throw;
+  } catch (const ReturnedError& returned) {
+    throw_returned(Error(returned.error).with_context(context));
+  } catch (const std::overflow_error& overflow) {
+    throw_returned(Error(Errc::kInvalidRecord, overflow.what()).with_context(context));
+  }
 }
 
 void throw_write_error(Error error, TaskContext& task) {

@@ -17,8 +17,9 @@ struct StoreDependency {
   std::string_view needed;
 };
 
-// Distinct values do not need their counts, because a new row forgets its earlier values.
-constexpr std::array<StoreDependency, 5> kStoreDependencies{{{"", "-distinct"},
+// Distinct values and column states do not need their rows, because a new row forgets them.
+constexpr std::array<StoreDependency, 6> kStoreDependencies{{{"", "-distinct"},
+                                                             {"", "-columns"},
                                                              {"-join-keys", "-join-records"},
                                                              {"-join-keys", "-join-expiry"},
                                                              {"-join-records", "-join-keys"},
@@ -39,6 +40,7 @@ bool are_companions(const Plan& plan, const std::string& store, const std::strin
       return false;
     }
     return plan.store(node.stores.back()).layout.key.starts_with("distinct<") ||
+           plan.store(other).layout.value.starts_with("columns<") ||
            plan.store(node.stores.front()).layout.value.starts_with("join<");
   });
 }

@@ -16,10 +16,23 @@ void check_columns(PlanBuilder& plan, std::string_view store, const ColumnSummar
     plan.mistake(
         fmt::format("store '{}': two counts set the same member: give each its own", store));
   }
+  if (columns.has_invalid_quantile) {
+    plan.mistake(
+        fmt::format("store '{}': give each quantile a fraction from 0 to 1, such as 0.95", store));
+  }
   if (columns.distinct_counts > ColumnSummary::kDistinctCountsMax) {
     plan.mistake(fmt::format("store '{}' has {} distinct counts: use at most {}", store,
                              columns.distinct_counts, ColumnSummary::kDistinctCountsMax));
   }
+}
+
+void add_states_store(PlanBuilder& plan, NodeId node, StoreDeclaration rows) {
+  const bool is_keyed_by_record = plan.plan().stores.back().is_keyed_by_record;
+  rows.value = type_info<Bytes>();
+  rows.layout.value = compose_layout("columns", {layout_of<Bytes>()});
+  plan.add_store(node, plan.plan().nodes[node].stores.front() + std::string(kRowStatesSuffix), rows,
+                 false);
+  plan.plan().stores.back().is_keyed_by_record = is_keyed_by_record;
 }
 
 void add_distinct_store(PlanBuilder& plan, NodeId node, const StoreDeclaration& rows,
@@ -51,6 +64,9 @@ Handle plan_columns(const GroupInput& input, StoreDeclaration store, const Colum
   apply_window_options(plan, node);
   if (windows == nullptr && !columns.depends_on_order) {
     plan.set_order_use(node, OrderUse::kNone);
+  }
+  if (columns.has_states) {
+    add_states_store(plan, node, store);
   }
   if (columns.distinct_counts > 0) {
     add_distinct_store(plan, node, store, windows);

@@ -28,8 +28,10 @@ class SessionAggregator final : public WindowAggregator {
     }
     // The user's functions run before the first write, so a skipped record deletes no session.
     NullableBytes value;
+    use_states({});
     for (const Neighbor& neighbor : neighbors_) {
-      value = merge(value, state::KeyValueStore::value(*neighbor.entry).view());
+      value = merge(value, state::KeyValueStore::value(*neighbor.entry).view(),
+                    states_of(state::KeyValueStore::key(*neighbor.entry)));
     }
     value = add(value);
     if (start != end) {

@@ -43,6 +43,7 @@ class SlidingAggregator final : public WindowAggregator {
     Timestamp start = 0;
     Timestamp latest = 0;
     std::string value;
+    std::string states;
   };
   // Writes the window at `start`.
   struct Step {
@@ -63,7 +64,8 @@ class SlidingAggregator final : public WindowAggregator {
       if (row.time > time) {
         has_right_window_ = true;
       } else {
-        nearby_.push_back({row.time, row.timestamp, std::string(row.value)});
+        nearby_.push_back({row.time, row.timestamp, std::string(row.value),
+                           std::string(states_of(store_.row_key(row.key, row.time)))});
       }
       return row.time >= time - shape().size_ms;
     }));
@@ -131,6 +133,7 @@ class SlidingAggregator final : public WindowAggregator {
         step.base == nullptr ? NullableBytes() : NullableBytes(step.base->value);
     const Timestamp latest = step.base == nullptr ? time : std::max(time, step.base->latest);
     Entry* entry = checked(store_.find_or_load(key, step.start));
+    use_states(step.base == nullptr ? ByteView() : ByteView(step.base->states));
     if (step.start > time) {
       write(entry, step.start, base, latest, flow);
       return false;

@@ -22,7 +22,8 @@ WindowAggregator::WindowAggregator(const WindowParts& parts)
       rows_(parts.cache.store()),
       open_from_(parts.open_from),
       host_(parts.host),
-      processing_time_(parts.processing_time) {
+      processing_time_(parts.processing_time),
+      states_(parts.states) {
   if (!emits_on_close()) {
     const bool can_delete = !input_.is_count || shape_.kind == WindowKind::kSession;
     cache_.set_emission(*this, can_delete, parts.sends_old_values);
@@ -167,6 +168,11 @@ void WindowAggregator::write(Entry* entry, Timestamp position, NullableBytes val
     old_value = ByteView(old_value_);
   }
   check(rows_.put(entry, value, value.is_null() ? flow.record.timestamp : timestamp));
+  if (states_ != nullptr) [[unlikely]] {
+    states_->put(state::KeyValueStore::key(*entry),
+                 value.is_null() ? NullableBytes() : NullableBytes(input_.types.states),
+                 state::KeyValueStore::timestamp(*entry));
+  }
   pending_from_ = std::min(pending_from_, position);
   if (!emits_on_close() && (!value.is_null() || forwards_delete(position))) {
     cache_.updated(entry, old_value, timestamp, flow);
@@ -283,6 +289,9 @@ void WindowAggregator::retain_unemitted() {
   rows_.retain_from(next_row.size() < sizeof(Timestamp)
                         ? open_from_
                         : state::TimedStore::load_time(next_row.data()));
+  if (states_ != nullptr) {
+    states_->retain_from(open_from_);
+  }
 }
 
 Timestamp WindowAggregator::next_release_time() {

@@ -29,6 +29,7 @@ struct WindowParts {
   // In processing time, chooses the windows of the current record. It is committed with the task,
   // and is ahead of the clock after the end of the input or if the clock was set back.
   Timestamp* processing_time = nullptr;
+  RowStates* states = nullptr;  // null unless columns have states
 };
 
 // What all kinds of windows share: event time, writing aggregates, and emitting them on update or
@@ -71,7 +72,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   NullableBytes add(NullableBytes aggregate) {
     return input_.is_count ? add_count(aggregate, weight()) : input_.types.add(aggregate);
   }
-  NullableBytes merge(NullableBytes aggregate, ByteView other) {
+  NullableBytes merge(NullableBytes aggregate, ByteView other, ByteView other_states = {}) {
+    input_.types.other_states = other_states;
     return input_.is_count ? add_count(aggregate, count_of(other))
                            : input_.types.merge(aggregate, other);
   }
@@ -79,6 +81,14 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
     store_be(count_.data(), count_of(aggregate) + records);
     return ByteView(count_.data(), count_.size());
   }
+
+  // The column states of a row that has a value; valid until it is written.
+  ByteView states_of(ByteView row_key) {
+    return states_ == nullptr ? ByteView() : states_->get(row_key);
+  }
+  // Sets the states of the aggregate that is next passed to add(), merge(), update() or write().
+  // The first two leave those of their result.
+  void use_states(ByteView states) { input_.types.states = states; }
 
   // Adds the current record to `base` and writes the result. Null is the initial aggregate.
   void update(Entry* entry, Timestamp position, NullableBytes base, Timestamp timestamp,
@@ -145,6 +155,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   Timestamp& open_from_;
   ProcessorHost& host_;
   const Timestamp* processing_time_;
+  RowStates* states_;
   Timestamp next_close_ = 0;    // open_from_ does not change before this time
   Timestamp pending_from_ = 0;  // no open or unemitted window has a lower position
   Timestamp time_ = 0;          // the highest seen in this run

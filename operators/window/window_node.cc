@@ -38,6 +38,7 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
   reads_final_results_ = reads_final_results(*slot.plan, slot.id);
   has_final_results_ = options.emit == Emit::kOnClose || feeds_final_suppress(*slot.plan, slot.id);
   const std::string& store = slot.stores.front();
+  row_states_ = make_row_states(slot, wiring);
   const WindowParts parts{
       .site = site_,
       .cache = wiring.store(store),
@@ -50,7 +51,8 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
       .sends_old_values = slot.sends_old_values,
       .host = wiring.processor_host(),
       .processing_time =
-          options.shape->is_processing_time ? &wiring.operator_time(store + ":clock") : nullptr};
+          options.shape->is_processing_time ? &wiring.operator_time(store + ":clock") : nullptr,
+      .states = row_states_.get()};
   logic_ = make_window_logic(parts);
   if (options.shape->is_processing_time) {
     logic_ = make_processing_time_windows(std::move(logic_), parts);

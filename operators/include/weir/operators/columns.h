@@ -1,10 +1,12 @@
 #pragma once
 
 #include <weir/operators/internal/column_list.h>
+#include <weir/operators/internal/column_values.h>
 #include <weir/operators/internal/projection.h>
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -21,6 +23,10 @@ namespace weir {
 /// Each column sets one member of `Row`, which needs a serde and a default constructor. Counts are
 /// `std::int64_t` members. A `value_of` or a filter is a function of the record's value, or a
 /// pointer to one of its members.
+///
+/// A `value_of` may return a `std::optional`, and its column skips `std::nullopt`. A column that can
+/// be left without a value needs a `std::optional` member. An overflow, or a value that the member
+/// cannot hold, is an error of the record that names the key.
 ///
 /// @code
 /// Columns<Bid, Stats>().count(&Stats::bids).max(&Stats::price, &Bid::price)
@@ -69,53 +75,209 @@ class Columns {
   }
 
   ///@{
-  /// Adds the sum, the minimum or the maximum of the results of `value_of`, which must not return a
-  /// `std::optional`.
+  /// Adds the sum, the minimum or the maximum of the results of `value_of`. The sum of no values is
+  /// zero, unless its member is optional.
   template <class Member, internal::Projection<V> F>
   [[nodiscard]] Columns sum(Member member, F value_of) const {
-    Columns added =
-        fold("sum", member, std::move(value_of), [](auto& total, const auto& x) { total += x; });
-    if (!std::is_integral_v<std::remove_cvref_t<std::invoke_result_t<Member, Row&>>>) {
+    return add_sum(member, std::move(value_of));
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns min(Member member, F value_of) const {
+    return add_extreme("min", member, std::move(value_of), std::less<>());
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns max(Member member, F value_of) const {
+    return add_extreme("max", member, std::move(value_of), kIsGreater);
+  }
+  ///@}
+
+  ///@{
+  /// The same for an integer member that is narrower than the values.
+  template <class Member, internal::Projection<V> F>
+    requires internal::NarrowingColumn<Member, F, V>
+  [[nodiscard, deprecated("the member cannot hold every value: give it the type of the values")]]
+  Columns sum(Member member, F value_of) const {
+    return add_sum(member, std::move(value_of));
+  }
+  template <class Member, internal::Projection<V> F>
+    requires internal::NarrowingColumn<Member, F, V>
+  [[nodiscard, deprecated("the member cannot hold every value: give it the type of the values")]]
+  Columns min(Member member, F value_of) const {
+    return add_extreme("min", member, std::move(value_of), std::less<>());
+  }
+  template <class Member, internal::Projection<V> F>
+    requires internal::NarrowingColumn<Member, F, V>
+  [[nodiscard, deprecated("the member cannot hold every value: give it the type of the values")]]
+  Columns max(Member member, F value_of) const {
+    return add_extreme("max", member, std::move(value_of), kIsGreater);
+  }
+  ///@}
+
+  ///@{
+  /// Adds the value of the record with the lowest or the highest timestamp. Of records with equal
+  /// timestamps, the one that arrives first is the earlier.
+  template <class T, internal::Projection<V> F>
+  [[nodiscard]] Columns earliest(T Row::* member, F value_of) const {
+    return add_by_time("earliest", Statistic::kEarliest, member, std::move(value_of));
+  }
+  template <class T, internal::Projection<V> F>
+  [[nodiscard]] Columns latest(T Row::* member, F value_of) const {
+    return add_by_time("latest", Statistic::kLatest, member, std::move(value_of));
+  }
+  ///@}
+
+  /// Adds the arithmetic mean. The member is a `double`.
+  template <class T, internal::Projection<V> F>
+  [[nodiscard]] Columns mean(T Row::* member, F value_of) const {
+    static_assert(require_optional<T, F>());
+    Columns added = *this;
+    added.add_statistic({Statistic::kMean, 0, added.list_.summary.add("mean")}, member,
+                        std::move(value_of), kUnitWeight);
+    return added;
+  }
+  /// Adds the mean in which each value counts `weight_of` times. The member is a
+  /// `std::optional<double>`, which is empty while the weights add up to zero.
+  template <class T, internal::Projection<V> F, internal::Projection<V> W>
+  [[nodiscard]] Columns mean(T Row::* member, F value_of, W weight_of) const {
+    static_assert(internal::kIsOptional<T>,
+                  "the weights can add up to zero: make the member a std::optional<double>");
+    Columns added = *this;
+    added.add_statistic({Statistic::kMean, 0, added.list_.summary.add("weighted mean")}, member,
+                        std::move(value_of), std::move(weight_of));
+    return added;
+  }
+  /// Adds the sample standard deviation. The member is a `std::optional<double>`, which is empty
+  /// until there are two values.
+  template <class T, internal::Projection<V> F>
+  [[nodiscard]] Columns stddev(T Row::* member, F value_of) const {
+    static_assert(internal::kIsOptional<T>,
+                  "one value has no standard deviation: make the member a std::optional<double>");
+    Columns added = *this;
+    added.add_statistic({Statistic::kStddev, 0, added.list_.summary.add("stddev")}, member,
+                        std::move(value_of), kUnitWeight);
+    return added;
+  }
+  /// Adds the least value that is not below `fraction` of all values, such as 0.95, with a relative
+  /// error under 1%. The member is a `double`.
+  template <class T, internal::Projection<V> F>
+  [[nodiscard]] Columns quantile(T Row::* member, F value_of, double fraction) const {
+    static_assert(require_optional<T, F>());
+    Columns added = *this;
+    added.add_statistic(
+        {Statistic::kQuantile, fraction, added.list_.summary.add_quantile(fraction)}, member,
+        std::move(value_of), kUnitWeight);
+    return added;
+  }
+
+  /// @cond INTERNAL
+  template <class Key>
+  List list_for(std::string_view store) const {
+    List list = list_;
+    list.summary.store = store;
+    list.summary.key_layout = internal::layout_of<Key>();
+    return list;
+  }
+  /// @endcond
+
+ private:
+  using Statistic = internal::Statistic;
+  using Sample = std::optional<internal::ColumnSample>;
+  template <class Member>
+  using TypeOf = typename internal::MemberOf<Member>::Type;
+
+  static constexpr auto kUnitWeight = [](const V& /*value*/) { return 1.0; };
+  static constexpr auto kIsGreater = [](const auto& a, const auto& b) { return b < a; };
+
+  template <class T, class F>
+  static constexpr bool require_optional() {
+    static_assert(internal::kIsOptional<T> || !internal::kIsOptional<internal::Projected<F, V>>,
+                  "all values of a row can be missing: make the member a std::optional too");
+    return true;
+  }
+
+  template <class Member, class F>
+  Columns add_sum(Member member, F value_of) const {
+    Columns added = fold("sum", member, std::move(value_of),
+                         [](auto& total, const auto& x, const std::string& column) {
+                           internal::add_to_column(total, x, column);
+                         });
+    if (!std::is_integral_v<internal::PlainOf<TypeOf<Member>>>) {
       added.list_.summary.depends_on_order = true;  // because of rounding
     }
     return added;
   }
-  template <class Member, internal::Projection<V> F>
-  [[nodiscard]] Columns min(Member member, F value_of) const {
-    return fold("min", member, std::move(value_of), [](auto& least, const auto& x) {
-      if (x < least) {
-        least = x;
-      }
-    });
+  template <class Member, class F, class IsBetter>
+  Columns add_extreme(std::string_view name, Member member, F value_of, IsBetter is_better) const {
+    static_assert(require_optional<TypeOf<Member>, F>());
+    return fold(name, member, std::move(value_of),
+                [is_better](auto& best, const auto& x, const std::string& /*column*/) {
+                  if (is_better(x, best) || internal::is_nan(best)) {
+                    best = x;
+                  }
+                });
   }
-  template <class Member, internal::Projection<V> F>
-  [[nodiscard]] Columns max(Member member, F value_of) const {
-    return fold("max", member, std::move(value_of), [](auto& most, const auto& x) {
-      if (most < x) {
-        most = x;
-      }
-    });
-  }
-  ///@}
-
-  /// @cond INTERNAL
-  const List& list() const { return list_; }
-  /// @endcond
-
- private:
   template <class Member, class F, class Merge>
   Columns fold(std::string_view name, Member member, F value_of, Merge merge) const {
     static_assert(std::is_member_object_pointer_v<Member>, "name the column as &Row::member");
-    static_assert(!internal::kIsOptional<internal::Projected<F, V>>,
-                  "sum(), min() and max() need a value for every record");
     Columns added = *this;
-    added.list_.summary.add(name);
+    const std::string column = added.list_.summary.add(name);
     added.list_.folds.push_back(
-        {[member, value_of = std::move(value_of)](const V& value, Row& row) mutable {
-           row.*member = internal::project(value_of, value);
+        {[member, column, value_of = std::move(value_of)](const V& value, Row& row) mutable {
+           internal::set_column(row.*member, internal::project(value_of, value), column);
          },
-         [member, merge](Row& row, const Row& other) { merge(row.*member, other.*member); }});
+         [member, column, merge](Row& row, const Row& other) {
+           if (internal::is_missing(row.*member)) {
+             row.*member = other.*member;
+           } else if (!internal::is_missing(other.*member)) {
+             merge(internal::present(row.*member), internal::present(other.*member), column);
+           }
+         }});
     return added;
+  }
+
+  template <class T, class F>
+  Columns add_by_time(std::string_view name, Statistic statistic, T Row::* member,
+                      F value_of) const {
+    static_assert(require_optional<T, F>());
+    static_assert(!internal::NarrowingColumn<T Row::*, F, V>,
+                  "the member cannot hold every value: give it the type of the values");
+    Columns added = *this;
+    const std::string column = added.list_.summary.add(name);
+    added.list_.add_stateful(
+        {{statistic, 0, column},
+         [member, column, value_of = std::move(value_of)](const V& value, Row& row) mutable {
+           internal::set_column(row.*member, internal::project(value_of, value), column);
+           return internal::is_missing(row.*member) ? Sample() : internal::ColumnSample();
+         },
+         [member](Row& row, const Row& other, const internal::MergedState& merged) {
+           if (merged.takes_other) {
+             row.*member = other.*member;
+           }
+         }});
+    return added;
+  }
+
+  template <class T, class F, class W>
+  void add_statistic(internal::StateColumn column, T Row::* member, F value_of, W weight_of) {
+    static_assert(std::is_floating_point_v<internal::PlainOf<T>>,
+                  "the result can have a fraction: make the member a double");
+    static_assert(std::is_constructible_v<double, internal::PlainOf<internal::Projected<F, V>>> &&
+                      std::is_constructible_v<double, internal::PlainOf<internal::Projected<W, V>>>,
+                  "this column needs numbers; for a duration, return its count()");
+    list_.add_stateful(
+        {std::move(column),
+         [value_of = std::move(value_of), weight_of = std::move(weight_of)](const V& value,
+                                                                            Row& /*row*/) mutable {
+           const auto& x = internal::project(value_of, value);
+           const auto& weight = internal::project(weight_of, value);
+           return internal::is_missing(x) || internal::is_missing(weight)
+                      ? Sample()
+                      : internal::ColumnSample{static_cast<double>(internal::present(x)),
+                                               static_cast<double>(internal::present(weight))};
+         },
+         [member](Row& row, const Row& /*other*/, const internal::MergedState& merged) {
+           internal::set_column(row.*member, merged.result, {});
+         }});
   }
 
   List list_;

@@ -174,7 +174,7 @@ class GroupedStream {
                                                          std::move(function));
   }
 
-  /// Computes several counts, distinct counts, sums, minima and maxima in one row; see Columns.
+  /// Computes several aggregates in one row; see Columns.
   template <class Row>
   Table<Key, Row> aggregate(KvStore<Key, Row> store, const Columns<Value, Row>& columns) const {
     return Table<Key, Row>(internal::add_columns<K, V>(as_input(), store, columns));

@@ -76,9 +76,10 @@ class PreAggregatedStream {
       return grouped().aggregate(store, columns);
     }
     using Partial = internal::PartialRow<Row>;
+    const auto list = columns.template list_for<Key>(store.name);
     const internal::GroupInput input = internal::combined_input<K, V, Partial>(
-        {.plan = plan_, .group = group_, .meaning = columns.list().summary.text},
-        internal::ColumnsFold<Value, Row>(columns.list()));
+        {.plan = plan_, .group = group_, .meaning = list.summary.text},
+        internal::ColumnsFold<Value, Row>(list));
     return Table<Key, Row>(internal::add_columns<Key, Partial>(input, store, columns));
   }
   /// Counts the distinct results of `value_of` for each key exactly.

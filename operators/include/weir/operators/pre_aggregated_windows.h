@@ -90,10 +90,11 @@ class PreAggregatedWindows {
       return uncombined().aggregate(store, columns);
     }
     using Partial = internal::PartialRow<Row>;
-    const internal::GroupInput input = combined<Partial>(
-        internal::ColumnsFold<Value, Row>(columns.list()), " " + columns.list().summary.text);
+    const auto list = columns.template list_for<Key>(store.name);
+    const internal::GroupInput input =
+        combined<Partial>(internal::ColumnsFold<Value, Row>(list), " " + list.summary.text);
     return Results<Row>(
-        internal::add_window_columns<Key, Partial>(input, options_, store, columns));
+        internal::add_window_columns<Key, Partial, Windowed<Key>>(input, options_, store, columns));
   }
   /// Counts the distinct results of `value_of` for each key and window exactly.
   template <internal::Projection<Value> F>

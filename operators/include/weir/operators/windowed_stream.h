@@ -113,12 +113,12 @@ class WindowedStream {
                      internal::aggregating_adder<Key, V, A>(std::move(function)));
   }
 
-  /// Computes several aggregates in one row; see Columns. It requires tumbling, hopping or calendar
-  /// windows, and drops null values.
+  /// Computes several aggregates in one row; see Columns. It drops null values. Distinct counts
+  /// require tumbling, hopping or calendar windows.
   template <class Row>
-    requires(!kHasSessions)
-  Results<Row> aggregate(WindowStore<Key, Row> store, const Columns<Value, Row>& columns) const {
-    return Results<Row>(internal::add_window_columns<K, V>(input_, options_, store, columns));
+  Results<Row> aggregate(Store<Row> store, const Columns<Value, Row>& columns) const {
+    return Results<Row>(
+        internal::add_window_columns<K, V, ResultKey>(input_, options_, store, columns));
   }
   /// Counts the distinct results of `value_of` exactly. It requires tumbling, hopping or calendar
   /// windows, and drops null values.
@@ -140,11 +140,10 @@ class WindowedStream {
 
   /// @cond INTERNAL
   WEIR_USAGE(reduce, "reduce(WindowStore<K, V> or SessionStore<K, V>, reducer): " WEIR_REDUCER);
-  WEIR_USAGE(
-      aggregate,
-      "aggregate(WindowStore<K, A>, columns), aggregate(WindowStore<K, A>, init, aggregator) or "
-      "aggregate(SessionStore<K, A>, init, aggregator, merge): " WEIR_AGGREGATOR
-      "; merge takes ([const K&,] A, A)");
+  WEIR_USAGE(aggregate,
+             "aggregate(store, columns), aggregate(WindowStore<K, A>, init, aggregator) or "
+             "aggregate(SessionStore<K, A>, init, aggregator, merge): " WEIR_AGGREGATOR
+             "; merge takes ([const K&,] A, A)");
   /// @endcond
 
  private:

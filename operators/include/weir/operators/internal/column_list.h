@@ -1,10 +1,12 @@
 #pragma once
 
+#include <weir/operators/internal/column_states.h>
 #include <weir/state/serde.h>
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,22 +16,52 @@
 
 namespace weir::internal {
 
-// A row without its distinct counts, and the values that they are computed from. Each value is a
-// uint64 with a bit for each distinct count that includes it, then an element that has the number
-// of its column and its bytes.
+// The aggregate of some records.
 template <class Row>
-using PartialRow = std::pair<Row, Bytes>;
+struct PartialRow {
+  Row row = {};  // without its distinct counts
+  // Each value is a uint64 with a bit for each distinct count that includes it, then an element
+  // that has the number of its column and its bytes.
+  std::string values = {};
+  std::string states = {};
+};
 
-// What the planner needs to know of the columns.
+template <Serdeable Row>
+struct PartialRowSerde {
+  static constexpr std::string_view kName = "pair";
+  static std::string type_layout() { return layout_of<std::pair<Row, Bytes>>(); }
+  static void write(const PartialRow<Row>& partial, std::string& out) {
+    std::string scratch;
+    append_element_of(partial.row, out, scratch);
+    append_element(ByteView(partial.values), out);
+    out.append(partial.states);
+  }
+  static Result<PartialRow<Row>> read(ByteView bytes) {
+    WEIR_TRY_ASSIGN(Row row, read_element<Row>(bytes));
+    WEIR_TRY_ASSIGN(std::string values, read_element<std::string>(bytes));
+    return PartialRow<Row>{std::move(row), std::move(values), std::string(bytes)};
+  }
+};
+
+// What the planner and error messages need to know of the columns.
 struct ColumnSummary {
   static constexpr std::size_t kDistinctCountsMax = 64;
 
   std::string text;  // recorded for the upgrade check
+  std::size_t size = 0;
   std::size_t distinct_counts = 0;
   bool repeats_member = false;
   bool depends_on_order = false;
+  bool has_states = false;
+  bool has_invalid_quantile = false;
+  std::string store;
+  std::string key_layout;
 
-  void add(std::string_view column) { text.append(text.empty() ? "" : ", ").append(column); }
+  // Both return the name of the column in errors.
+  std::string add(std::string_view column);
+  std::string add_quantile(double fraction);
+  // Rethrows the exception that is being handled. An error of a column gains the store and the key.
+  [[noreturn]] void rethrow_for(ByteView key) const;
 };
 
 template <class Row>
@@ -58,6 +90,12 @@ struct ColumnList {
     std::function<void(Row&, const Row&)> merge;
   };
 
+  struct Stateful {
+    StateColumn column;
+    std::function<std::optional<ColumnSample>(const V&, Row&)> sample;
+    std::function<void(Row&, const Row& other, const MergedState&)> set;
+  };
+
   void add_count(Count count) {
     check_unused(count);
     counts.push_back(std::move(count));
@@ -76,15 +114,26 @@ struct ColumnList {
     }
   }
 
+  void add_stateful(Stateful added) {
+    summary.has_states = true;
+    // The others depend on it through rounding, or through equal timestamps.
+    summary.depends_on_order |= added.column.statistic != Statistic::kQuantile;
+    stateful.push_back(std::move(added));
+  }
+
   // The partial row of one record, valid until the next call. Only this calls the user's functions.
-  const PartialRow<Row>& evaluate(const V& value) {
+  const PartialRow<Row>& evaluate(const V& value, RecordOrder order) {
     for (const Count& count : counts) {
-      count_in(single.first, count) = passes(count, value) ? 1 : 0;
+      count_in(single.row, count) = passes(count, value) ? 1 : 0;
     }
     for (const Fold& fold : folds) {
-      fold.set(value, single.first);
+      fold.set(value, single.row);
     }
-    single.second.data.clear();
+    single.states.clear();
+    for (const Stateful& one : stateful) {
+      append_state(one.column, one.sample(value, single.row), order, single.states);
+    }
+    single.values.clear();
     std::size_t bit = 0;
     for (std::size_t column = 0; column < distincts.size(); ++column) {
       std::uint64_t bits = 0;
@@ -93,13 +142,13 @@ struct ColumnList {
       }
       scratch.assign(1, static_cast<char>(column));
       if (bits != 0 && distincts[column].append(value, scratch)) {
-        FixedSerde<std::uint64_t, std::uint64_t>::write(bits, single.second.data);
-        append_element(ByteView(scratch), single.second.data);
+        FixedSerde<std::uint64_t, std::uint64_t>::write(bits, single.values);
+        append_element(ByteView(scratch), single.values);
       }
     }
     return single;
   }
-  // Merges all columns except the distinct counts.
+  // Merges the columns that have no state and are no distinct counts.
   void merge(Row& row, const Row& other) const {
     for (const Count& count : counts) {
       count_in(row, count) += count_in(other, count);
@@ -107,6 +156,19 @@ struct ColumnList {
     for (const Fold& fold : folds) {
       fold.merge(row, other);
     }
+  }
+  // Sets the columns that have a state. Returns the merged states, which are valid until the next
+  // call and may be passed to it.
+  ByteView merge_states(Row& row, ByteView states, const Row& other, ByteView others) {
+    if (stateful.empty()) {
+      return {};
+    }
+    scratch.clear();
+    for (const Stateful& one : stateful) {
+      one.set(row, other, merge_state(one.column, states, others, scratch));
+    }
+    merged_states.swap(scratch);
+    return merged_states;
   }
   void add_distinct_counts(Row& row, std::span<const std::int64_t> new_values,
                            bool is_first) const {
@@ -138,8 +200,15 @@ struct ColumnList {
   std::vector<Distinct> distincts;
   std::vector<Count> distinct_counts;
   std::vector<Fold> folds;
+  std::vector<Stateful> stateful;
   PartialRow<Row> single = {};
   std::string scratch;
+  std::string merged_states;
 };
 
 }  // namespace weir::internal
+
+/// @cond INTERNAL
+template <class Row>
+struct weir::Serde<weir::internal::PartialRow<Row>> : weir::internal::PartialRowSerde<Row> {};
+/// @endcond

@@ -42,23 +42,47 @@ class ColumnsAggregator {
         survives_errors_(wiring.task().response(ErrorStage::kProcessing) ==
                          ErrorResponse::kContinue) {}
 
-  void add(const AggregatedRow& where, const V& value, std::optional<Row>& row) {
-    add(where, columns_.evaluate(value), row);
+  // `states` are those of `row`. The new ones are valid until the next call.
+  template <class In>
+  void add(const AggregatedRow& where, const In& input, [[maybe_unused]] Timestamp time,
+           std::optional<Row>& row, ByteView& states) {
+    try {
+      if constexpr (std::is_same_v<In, V>) {
+        add_partial(where, columns_.evaluate(input, {time}), row, states);
+      } else {
+        add_partial(where, input, row, states);
+      }
+    } catch (...) {
+      columns_.summary.rethrow_for(where.key);
+    }
   }
-  void add(const AggregatedRow& where, const PartialRow<Row>& partial, std::optional<Row>& row) {
+  // Merges two sessions.
+  void merge(ByteView key, Row& row, ByteView& states, const Row& later, ByteView later_states) {
+    try {
+      columns_.merge(row, later);
+      states = columns_.merge_states(row, states, later, later_states);
+    } catch (...) {
+      columns_.summary.rethrow_for(key);
+    }
+  }
+
+ private:
+  void add_partial(const AggregatedRow& where, const PartialRow<Row>& partial,
+                   std::optional<Row>& row, ByteView& states) {
     const bool is_first = !row.has_value();
     if (is_first) {
-      row = partial.first;
+      row = partial.row;
     } else {
-      columns_.merge(*row, partial.first);
+      columns_.merge(*row, partial.row);
     }
+    states = columns_.merge_states(*row, states, partial.row, partial.states);
     if (values_ == nullptr) {
       return;
     }
     if (is_first) {
       values_->begin_row(where);
     }
-    const ByteView values = partial.second.data;
+    const ByteView values = partial.values;
     if (!survives_errors_) {
       columns_.add_distinct_counts(*row, values_->add(where, values), is_first);
       return;
@@ -72,7 +96,6 @@ class ColumnsAggregator {
     }
   }
 
- private:
   ColumnList<V, Row> columns_;
   std::unique_ptr<DistinctValues> values_;
   bool survives_errors_;
@@ -88,7 +111,8 @@ class ColumnsNode final : public AggregateNode<CombineCore, K, In, Row> {
       : AggregateNode<CombineCore, K, In, Row>(NodeSite{wiring.task(), slot.name},
                                                wiring.store(slot.stores.front()),
                                                slot.sends_old_values),
-        aggregator_(slot, wiring, columns) {}
+        aggregator_(slot, wiring, columns),
+        states_(make_row_states(slot, wiring)) {}
 
  protected:
   Step combine(NullableBytes stored, const StoreOperator::Input& input, const Flow& flow,
@@ -99,13 +123,19 @@ class ColumnsNode final : public AggregateNode<CombineCore, K, In, Row> {
         (!stored.is_null() && !decode_own<Row>(stored, row, this->site_.task, "value in store"))) {
       return Step::kFailed;
     }
-    aggregator_.add({.key = input.key, .timestamp = flow.record.timestamp}, *value, row);
+    const Timestamp time = flow.record.timestamp;
+    ByteView states = states_ != nullptr && row.has_value() ? states_->get(input.key) : ByteView();
+    aggregator_.add({.key = input.key, .timestamp = time}, *value, time, row, states);
     append_bytes(*row, out);
+    if (states_ != nullptr) {
+      states_->put(input.key, states, time);
+    }
     return Step::kStore;
   }
 
  private:
   ColumnsAggregator<V, Row> aggregator_;
+  std::unique_ptr<RowStates> states_;  // null if no column has a state
 };
 
 template <class K, class In, class V, class Row>
@@ -121,12 +151,12 @@ class ColumnsFactory final : public NodeFactory {
   ColumnList<V, Row> columns_;
 };
 
-template <class K, class In, class V, class Row>
+template <class K, class In, class V, class Row, class ResultKey>
 class WindowColumnsFactory final : public WindowFactoryBase {
   using Key = PlainOf<K>;
   struct State {
     ColumnsAggregator<V, Row> aggregator;
-    const AggregatedRow* where = nullptr;  // the node's
+    WindowTypes* node = nullptr;
   };
 
  public:
@@ -138,12 +168,19 @@ class WindowColumnsFactory final : public WindowFactoryBase {
     const auto shared =
         std::make_shared<State>(State{ColumnsAggregator<V, Row>(slot, wiring, columns_)});
     const auto add = [shared](const Key& /*key*/, const In& value, std::optional<Row>&& row) {
-      shared->aggregator.add(*shared->where, plain_of(value), row);
+      WindowTypes& node = *shared->node;
+      shared->aggregator.add(node.row, plain_of(value), node.record_time, row, node.states);
       return std::optional<Row>(std::move(row));
     };
-    auto node = std::make_unique<WindowNode<K, In, Row, Windowed<Key>>>(
-        slot, wiring, options(), AggregateFunctions<Key, Row>(), Adder<Key, In, Row>{add, false});
-    shared->where = &node->row;
+    const auto merge = [shared](const Key& /*key*/, Row&& earlier, Row&& later) {
+      WindowTypes& node = *shared->node;
+      shared->aggregator.merge(node.row.key, earlier, node.states, later, node.other_states);
+      return std::optional<Row>(std::move(earlier));
+    };
+    auto node = std::make_unique<WindowNode<K, In, Row, ResultKey>>(
+        slot, wiring, options(), AggregateFunctions<Key, Row>{.merge = merge},
+        Adder<Key, In, Row>{add, false});
+    shared->node = node.get();
     return wire<K, In>(slot, wiring, std::move(node));
   }
 
@@ -158,16 +195,18 @@ Handle plan_columns(const GroupInput& input, StoreDeclaration store, const Colum
 template <class K, class In, class V, class Row>
 Handle add_columns(const GroupInput& input, KvStore<PlainOf<K>, Row> store,
                    const Columns<V, Row>& columns) {
-  return plan_columns(input, declare_store<K, Row>(store.name), columns.list().summary, nullptr,
-                      std::make_shared<ColumnsFactory<K, In, V, Row>>(columns.list()));
+  const auto list = columns.template list_for<K>(store.name);
+  return plan_columns(input, declare_store<K, Row>(store.name), list.summary, nullptr,
+                      std::make_shared<ColumnsFactory<K, In, V, Row>>(list));
 }
 
-template <class K, class In, class V, class Row>
-Handle add_window_columns(const GroupInput& input, const WindowOptions& options,
-                          WindowStore<PlainOf<K>, Row> store, const Columns<V, Row>& columns) {
+template <class K, class In, class ResultKey, class Store, class V, class Row>
+Handle add_window_columns(const GroupInput& input, const WindowOptions& options, const Store& store,
+                          const Columns<V, Row>& columns) {
+  const auto list = columns.template list_for<K>(store.name);
   return plan_columns(
-      input, declare_window_store(*input.plan, options, store), columns.list().summary, &options,
-      std::make_shared<WindowColumnsFactory<K, In, V, Row>>(options, columns.list()));
+      input, declare_window_store(*input.plan, options, store), list.summary, &options,
+      std::make_shared<WindowColumnsFactory<K, In, V, Row, ResultKey>>(options, list));
 }
 
 }  // namespace weir::internal

@@ -22,6 +22,8 @@ class PartialValues {
 
   // Adds `values` to those of the partial row with this number.
   FoldSpace add(ByteView values, std::size_t number, std::string& partial);
+  // Column states have grown by that much. They count toward the bound of all partial rows.
+  void count_states(std::size_t bytes) { bytes_ += bytes; }
   void clear();
 
  private:
@@ -34,7 +36,7 @@ class PartialValues {
 
   KeyNumbers values_;                   // of larger rows, tagged with the number of their row
   std::vector<std::uint32_t> offsets_;  // of their bits in it
-  std::size_t bytes_ = 0;               // of all values and their bits
+  std::size_t bytes_ = 0;               // of all values, their bits and the states
   BufferShare share_{SIZE_MAX};
 };
 
@@ -44,20 +46,40 @@ class ColumnsFold {
  public:
   explicit ColumnsFold(ColumnList<V, Row> columns) : columns_(std::move(columns)) {}
 
-  PartialRow<Row> first(const auto& /*key*/, const V& value) { return columns_.evaluate(value); }
-  FoldSpace add_in_place(const V& value, std::size_t number,
-                         std::vector<PartialRow<Row>>& partials) {
-    const PartialRow<Row>& single = columns_.evaluate(value);
-    if (number == partials.size()) {
-      partials.emplace_back(single.first, Bytes());
-    } else {
-      columns_.merge(partials[number].first, single.first);
+  PartialRow<Row> first(ByteView key, const V& value, Timestamp time) {
+    try {
+      return columns_.evaluate(value, {time});
+    } catch (...) {
+      columns_.summary.rethrow_for(key);
     }
-    return values_.add(single.second.data, number, partials[number].second.data);
+  }
+  FoldSpace add_in_place(const FoldedRecord& record, const V& value,
+                         std::vector<PartialRow<Row>>& partials) {
+    try {
+      const PartialRow<Row>& single = columns_.evaluate(value, {record.time, record.task});
+      if (record.number == partials.size()) {
+        partials.push_back({single.row, {}, single.states});
+        values_.count_states(single.states.size());
+      } else {
+        merge(single, partials[record.number], record.survives_errors);
+      }
+      return values_.add(single.values, record.number, partials[record.number].values);
+    } catch (...) {
+      columns_.summary.rethrow_for(record.key);
+    }
   }
   void clear() { values_.clear(); }
 
  private:
+  void merge(const PartialRow<Row>& single, PartialRow<Row>& partial, bool survives_errors) {
+    Row row = survives_errors ? Row(partial.row) : std::move(partial.row);
+    columns_.merge(row, single.row);
+    const ByteView states = columns_.merge_states(row, partial.states, single.row, single.states);
+    values_.count_states(states.size() - partial.states.size());
+    partial.states = states;
+    partial.row = std::move(row);
+  }
+
   ColumnList<V, Row> columns_;
   PartialValues values_;
 };

@@ -22,13 +22,25 @@
 // source also reads the single records that the program wrote before it used pre-aggregation.
 //
 // A Fold has first(key, value) and add(key, value, aggregate), which return an aggregate. One
-// whose aggregates grow has add_in_place(value, number, aggregates) and clear() instead of add().
+// whose aggregates grow has first(key bytes, value, timestamp), add_in_place(record, value,
+// aggregates) and clear() instead.
 
 namespace weir::internal {
 
 inline constexpr std::string_view kPartialHeader = "_wp";
 
 enum class FoldSpace : std::uint8_t { kLeft, kPartialFull, kAllFull };
+
+struct FoldedRecord {
+  ByteView key;
+  Timestamp time = 0;
+  std::int32_t task = 0;
+  std::size_t number = 0;        // of its partial aggregate
+  bool survives_errors = false;  // an exception must then leave that aggregate intact
+};
+
+template <class Fold>
+concept FoldsInPlace = requires(Fold fold) { fold.clear(); };
 
 // The nodes count by themselves, without looking at the values.
 struct CountFold {
@@ -92,8 +104,6 @@ class CombinerCore : public Node {
 
 template <class K, class V, class A, class Fold>
 class CombinerNode final : public CombinerCore, public Receiver<K, V> {
-  static constexpr bool kFoldsInPlace = requires(Fold fold) { fold.clear(); };
-
  public:
   CombinerNode(const NodeSite& site, SinkBuffer& sink, TimeSlices slices, Fold fold)
       : CombinerCore(site, sink, std::move(slices)),
@@ -113,16 +123,22 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
     site_.guard(flow, [&] {
       const ByteView bytes = serialize(plain_of(*key));
       const std::size_t number = find(bytes, flow);
-      added(bytes, number, add(plain_of(*key), value, number), flow);
+      FoldSpace space = FoldSpace::kLeft;
+      if constexpr (FoldsInPlace<Fold>) {
+        space = fold_.add_in_place({bytes, flow.record.timestamp,
+                                    site_.task.place().partition.value(), number, survives_errors_},
+                                   plain_of(value), aggregates_);
+      } else {
+        add(plain_of(*key), value, number);
+      }
+      added(bytes, number, space, flow);
     });
   }
 
  private:
-  FoldSpace add([[maybe_unused]] const PlainOf<K>& key, [[maybe_unused]] const V& value,
-                std::size_t number) {
-    if constexpr (kFoldsInPlace) {
-      return fold_.add_in_place(plain_of(value), number, aggregates_);
-    } else if constexpr (std::is_same_v<Fold, CountFold>) {
+  void add([[maybe_unused]] const PlainOf<K>& key, [[maybe_unused]] const V& value,
+           std::size_t number) {
+    if constexpr (std::is_same_v<Fold, CountFold>) {
       ++(number == aggregates_.size() ? aggregates_.emplace_back() : aggregates_[number]);
     } else if (number == aggregates_.size()) {
       aggregates_.push_back(fold_.first(key, plain_of(value)));
@@ -131,7 +147,6 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
     } else {
       aggregates_[number] = fold_.add(key, plain_of(value), A(std::move(aggregates_[number])));
     }
-    return FoldSpace::kLeft;
   }
   ByteView serialize(const PlainOf<K>& key) {
     if constexpr (std::is_same_v<PlainOf<K>, std::string>) {
@@ -147,7 +162,7 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
   }
   void clear_partials() override {
     aggregates_.clear();
-    if constexpr (kFoldsInPlace) {
+    if constexpr (FoldsInPlace<Fold>) {
       fold_.clear();
     }
   }
@@ -214,7 +229,13 @@ class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
     } else {
       std::optional<V> value;
       return site_.read(flow, "value", [&] { return decode_to(record.value, value); }) &&
-             site_.guard(flow, [&] { partial_.emplace(fold_.first(*key_, *value)); });
+             site_.guard(flow, [&] {
+               if constexpr (FoldsInPlace<Fold>) {
+                 partial_.emplace(fold_.first(record.key.view(), *value, record.timestamp));
+               } else {
+                 partial_.emplace(fold_.first(*key_, *value));
+               }
+             });
     }
   }
 

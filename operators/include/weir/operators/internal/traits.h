@@ -88,6 +88,8 @@ struct ReturnedTraits<Status> {
 };
 // The error goes the way of an exception that the function throws.
 [[noreturn]] void throw_returned(Error error);
+// Rethrows the exception that is being handled. Such an error or an overflow gains the context.
+[[noreturn]] void rethrow_in_context(const std::string& context);
 
 template <class F, class... Args>
 decltype(auto) invoke_users(F& function, Args&&... args) {

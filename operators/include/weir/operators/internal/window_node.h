@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/row_states.h>
 #include <weir/operators/internal/sink_nodes.h>
 #include <weir/operators/internal/store_operator.h>
 #include <weir/operators/windows.h>
@@ -56,7 +57,11 @@ class WindowTypes {
   virtual void forward(const WindowResult& result, Flow& flow) = 0;
 
   std::int64_t weight = 1;  // the number of records that the current one stands for in a count
-  AggregatedRow row;        // during add(), in aligned windows
+  AggregatedRow row;        // during add() and merge(); in sessions, only its key is set
+  Timestamp record_time = kNoTimestamp;
+  // The RowStates of `aggregate` and `other`. add() and merge() replace the first.
+  ByteView states;
+  ByteView other_states;
 };
 
 class TopInput;
@@ -114,6 +119,7 @@ class WindowNodeBase : public Node, public WindowTypes {
   bool counts_partials_ = false;
 
  private:
+  std::unique_ptr<RowStates> row_states_;
   RawReceiver* raw_ = nullptr;
   bool has_final_results_ = false;
   bool reads_final_results_ = false;
@@ -175,7 +181,9 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
     }
     key_ = &plain_of(*key);
     value_ = &value;
-    if (!logic_->process(key_bytes(flow), flow) && late_records_ != nullptr) {
+    row.key = key_bytes(flow);
+    record_time = flow.record.timestamp;
+    if (!logic_->process(row.key, flow) && late_records_ != nullptr) {
       write_typed_record(site_, *late_records_, key, value, flow);
     }
   }
@@ -188,6 +196,7 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
     std::optional<A> left = decode_or_initial(aggregate);
     std::optional<A> right = decode<A>(other);
     if (!left.has_value()) {
+      states = other_states;
       return encode(right);
     }
     return encode(functions_.merge(*key_, std::move(*left), std::move(*right)));

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/types.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+// What a column must remember besides its result. The states of a row are those of its columns,
+// one after the other (docs/internals/formats/top.md). No bytes stand for no records.
+
+namespace weir::internal {
+
+enum class Statistic : std::uint8_t { kMean, kStddev, kQuantile, kEarliest, kLatest };
+
+struct StateColumn {
+  Statistic statistic = Statistic::kMean;
+  double fraction = 0;    // of a quantile
+  std::string name = {};  // for errors
+};
+
+// Records with equal timestamps are ordered by the task that pre-aggregated them, then by arrival.
+struct RecordOrder {
+  Timestamp time = 0;
+  std::int32_t task = 0;
+};
+
+struct ColumnSample {
+  double value = 0;
+  double weight = 1;
+};
+
+struct MergedState {
+  std::optional<double> result = {};  // of a mean, a standard deviation or a quantile
+  bool takes_other = false;           // the other row has the earliest or the latest value
+};
+
+// Appends the state of one record. Throws if a number is not finite.
+void append_state(const StateColumn& column, const std::optional<ColumnSample>& sample,
+                  RecordOrder order, std::string& out);
+
+// Removes the column's state from the front of both inputs, and appends their union. `others` are
+// of records that arrived later. Throws on an overflow and for invalid bytes.
+MergedState merge_state(const StateColumn& column, ByteView& states, ByteView& others,
+                        std::string& out);
+
+}  // namespace weir::internal

@@ -1,0 +1,118 @@
+#pragma once
+
+#include <weir/operators/internal/projection.h>
+
+#include <cmath>
+#include <limits>
+#include <optional>
+#include <string>
+#include <type_traits>
+
+// Conversions and sums that throw instead of changing a value.
+
+namespace weir::internal {
+
+[[noreturn]] void throw_column_overflow(const std::string& column);
+[[noreturn]] void throw_column_narrowing(const std::string& column, long double value);
+
+template <class Pointer>
+struct MemberOf {
+  using Type = void;
+};
+template <class T, class Row>
+struct MemberOf<T Row::*> {
+  using Type = T;
+};
+
+template <class T>
+concept WholeNumber = std::is_integral_v<T> && !std::is_same_v<T, bool>;
+
+// A floating-point member rounds, as its sums do. A change of sign alone is checked when it occurs.
+template <class To, class From>
+concept Narrows = WholeNumber<To> && (std::is_floating_point_v<From> ||
+                                      (std::is_integral_v<From> && sizeof(From) > sizeof(To)));
+
+template <class Member, class F, class V>
+concept NarrowingColumn =
+    Narrows<PlainOf<typename MemberOf<Member>::Type>, PlainOf<Projected<F, V>>>;
+
+template <class T>
+bool is_missing([[maybe_unused]] const T& value) {
+  if constexpr (kIsOptional<T>) {
+    return !value.has_value();
+  } else {
+    return false;
+  }
+}
+
+// Requires: !is_missing(value).
+template <class T>
+auto& present(T& value) {
+  if constexpr (kIsOptional<std::remove_const_t<T>>) {
+    return *value;  // NOLINT(bugprone-unchecked-optional-access)
+  } else {
+    return value;
+  }
+}
+
+template <class To, class From>
+bool fits(From value) {
+  if constexpr (std::is_floating_point_v<From>) {
+    const From limit = std::ldexp(From{1}, std::numeric_limits<To>::digits);
+    return value >= (std::is_signed_v<To> ? -limit : 0) && value < limit &&
+           std::trunc(value) == value;
+  } else {
+    To converted = 0;
+    return !__builtin_add_overflow(+value, 0, &converted);
+  }
+}
+
+// A missing value gives std::nullopt, or the zero of a sum.
+template <class To, class From>
+void set_column(To& member, const From& value, [[maybe_unused]] const std::string& column) {
+  if constexpr (kIsOptional<From>) {
+    if (value.has_value()) {
+      set_column(member, *value, column);
+    } else {
+      member = To();
+    }
+  } else if constexpr (std::is_arithmetic_v<PlainOf<To>> && std::is_arithmetic_v<From>) {
+    if constexpr (WholeNumber<PlainOf<To>>) {
+      if (!fits<PlainOf<To>>(value)) [[unlikely]] {
+        throw_column_narrowing(column, static_cast<long double>(value));
+      }
+    }
+    member = static_cast<PlainOf<To>>(value);
+  } else {
+    member = value;
+  }
+}
+
+template <class T>
+void add_to_column(T& total, const T& value, [[maybe_unused]] const std::string& column) {
+  if constexpr (WholeNumber<T>) {
+    if (__builtin_add_overflow(total, value, &total)) [[unlikely]] {
+      throw_column_overflow(column);
+    }
+  } else if constexpr (std::is_floating_point_v<T>) {
+    const bool was_finite = std::isfinite(total) && std::isfinite(value);
+    total += value;
+    if (was_finite && !std::isfinite(total)) [[unlikely]] {
+      throw_column_overflow(column);
+    }
+  } else {
+    total += value;
+  }
+}
+
+// A NaN compares with nothing, so as the first value it would hide all others.
+template <class T>
+bool is_nan([[maybe_unused]] const T& value) {
+  if constexpr (std::is_floating_point_v<T>) {
+    return std::isnan(value);
+  } else {
+    return false;
+  }
+}
+
+}  // namespace weir::internal

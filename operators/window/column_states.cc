@@ -1,0 +1,214 @@
+#include "operators/window/quantile_sketch.h"
+
+#include <weir/operators/internal/column_list.h>
+#include <weir/operators/internal/column_values.h>
+#include <weir/state/serde_text.h>
+
+#include <fmt/core.h>
+
+#include <array>
+#include <bit>
+#include <cmath>
+
+namespace weir::internal {
+namespace {
+
+constexpr std::size_t kStateSizeBytes = sizeof(std::uint32_t);
+constexpr std::size_t kOrderStateBytes = sizeof(Timestamp) + sizeof(std::int32_t);
+
+[[noreturn]] void refuse_column(const std::string& message) {
+  throw_returned(Error(Errc::kInvalidRecord, message));
+}
+
+[[noreturn]] void throw_invalid_state(const StateColumn& column) {
+  refuse_column(fmt::format("the state of {} is damaged, or is of another program", column.name));
+}
+
+ByteView take_state(const StateColumn& column, ByteView& states) {
+  if (states.empty()) {
+    return {};
+  }
+  if (states.size() < kStateSizeBytes ||
+      load_be<std::uint32_t>(states.data()) > states.size() - kStateSizeBytes) {
+    throw_invalid_state(column);
+  }
+  const ByteView state = states.substr(kStateSizeBytes, load_be<std::uint32_t>(states.data()));
+  states.remove_prefix(kStateSizeBytes + state.size());
+  return state;
+}
+
+// Returns where the state begins.
+std::size_t begin_state(std::string& out) {
+  out.append(kStateSizeBytes, '\0');
+  return out.size();
+}
+
+void end_state(std::size_t begin, std::string& out) {
+  store_be(out.data() + begin - kStateSizeBytes, static_cast<std::uint32_t>(out.size() - begin));
+}
+
+template <std::size_t N>
+std::array<double, N> read_moments(const StateColumn& column, ByteView state) {
+  std::array<double, N> numbers{};
+  if (!state.empty() && state.size() != sizeof(numbers)) {
+    throw_invalid_state(column);
+  }
+  for (std::size_t i = 0; i < state.size() / sizeof(double); ++i) {
+    numbers[i] = std::bit_cast<double>(load_be<std::uint64_t>(state.data() + (i * sizeof(double))));
+  }
+  return numbers;
+}
+
+void append_moments(const StateColumn& column, std::initializer_list<double> numbers,
+                    std::string& out) {
+  for (const double number : numbers) {
+    if (!std::isfinite(number)) {
+      throw_column_overflow(column.name);
+    }
+    Serde<double>::write(number, out);
+  }
+}
+
+MergedState merge_means(const StateColumn& column, ByteView state, ByteView other,
+                        std::string& out) {
+  const auto [sum, weight] = read_moments<2>(column, state);
+  const auto [other_sum, other_weight] = read_moments<2>(column, other);
+  const double total = weight + other_weight;
+  append_moments(column, {sum + other_sum, total}, out);
+  return total == 0 ? MergedState() : MergedState{(sum + other_sum) / total};
+}
+
+// The update of Chan, Golub and LeVeque. A sum of squares would cancel for values far from zero.
+MergedState merge_deviations(const StateColumn& column, ByteView state, ByteView other,
+                             std::string& out) {
+  const auto [count, mean, squares] = read_moments<3>(column, state);
+  const auto [other_count, other_mean, other_squares] = read_moments<3>(column, other);
+  const double total = count + other_count;
+  const double step = (other_mean - mean) * (other_count / total);
+  const double sum = squares + other_squares + (count * step * (other_mean - mean));
+  append_moments(column, {total, mean + step, sum}, out);
+  return total < 2 ? MergedState() : MergedState{std::sqrt(sum / (total - 1))};
+}
+
+MergedState merge_sketches(const StateColumn& column, ByteView state, ByteView other,
+                           std::string& out) {
+  if ((!state.empty() && !QuantileSketch::is_valid(state)) ||
+      (!other.empty() && !QuantileSketch::is_valid(other))) {
+    throw_invalid_state(column);
+  }
+  const std::size_t begin = out.size();
+  if (state.empty() || other.empty()) {
+    out.append(state).append(other);
+  } else {
+    QuantileSketch(state).merge(QuantileSketch(other), out);
+  }
+  const QuantileSketch merged(ByteView(out).substr(begin));
+  if (merged.buckets() > QuantileSketch::kBucketsMax) {
+    refuse_column(fmt::format(
+        "the values of {} cover more than 38 powers of ten; round or limit them", column.name));
+  }
+  return {merged.quantile(column.fraction)};
+}
+
+MergedState merge_orders(const StateColumn& column, ByteView state, ByteView other,
+                         std::string& out) {
+  const auto order_of = [&](ByteView bytes) {
+    if (bytes.size() != kOrderStateBytes) {
+      throw_invalid_state(column);
+    }
+    return std::pair(load_be<Timestamp>(bytes.data()),
+                     load_be<std::int32_t>(bytes.data() + sizeof(Timestamp)));
+  };
+  const bool takes_other =
+      state.empty() || (!other.empty() && (order_of(other) < order_of(state)) ==
+                                              (column.statistic == Statistic::kEarliest));
+  out.append(takes_other ? other : state);
+  return {.takes_other = takes_other};
+}
+
+MergedState merge_present(const StateColumn& column, ByteView state, ByteView other,
+                          std::string& out) {
+  switch (column.statistic) {
+    case Statistic::kMean:
+      return merge_means(column, state, other, out);
+    case Statistic::kStddev:
+      return merge_deviations(column, state, other, out);
+    case Statistic::kQuantile:
+      return merge_sketches(column, state, other, out);
+    case Statistic::kEarliest:
+    case Statistic::kLatest:
+      break;
+  }
+  return merge_orders(column, state, other, out);
+}
+
+void append_present(const StateColumn& column, const ColumnSample& sample, RecordOrder order,
+                    std::string& out) {
+  if (!std::isfinite(sample.value) || !std::isfinite(sample.weight)) {
+    refuse_column(fmt::format("{} got {}; return std::nullopt for a value that is no finite number",
+                              column.name,
+                              std::isfinite(sample.value) ? sample.weight : sample.value));
+  }
+  switch (column.statistic) {
+    case Statistic::kMean:
+      append_moments(column, {sample.value * sample.weight, sample.weight}, out);
+      break;
+    case Statistic::kStddev:
+      append_moments(column, {1, sample.value, 0}, out);
+      break;
+    case Statistic::kQuantile:
+      QuantileSketch::append(sample.value, out);
+      break;
+    case Statistic::kEarliest:
+    case Statistic::kLatest:
+      Serde<Timestamp>::write(order.time, out);
+      Serde<std::int32_t>::write(order.task, out);
+  }
+}
+
+}  // namespace
+
+void append_state(const StateColumn& column, const std::optional<ColumnSample>& sample,
+                  RecordOrder order, std::string& out) {
+  const std::size_t begin = begin_state(out);
+  if (sample.has_value()) {
+    append_present(column, *sample, order, out);
+  }
+  end_state(begin, out);
+}
+
+MergedState merge_state(const StateColumn& column, ByteView& states, ByteView& others,
+                        std::string& out) {
+  const ByteView state = take_state(column, states);
+  const ByteView other = take_state(column, others);
+  const std::size_t begin = begin_state(out);
+  const MergedState merged =
+      state.empty() && other.empty() ? MergedState() : merge_present(column, state, other, out);
+  end_state(begin, out);
+  return merged;
+}
+
+void throw_column_overflow(const std::string& column) {
+  refuse_column(column + " overflows; give it a wider type or a larger unit");
+}
+
+void throw_column_narrowing(const std::string& column, long double value) {
+  refuse_column(fmt::format(
+      "the member of {} cannot hold the value {}; give it the type of the values", column, value));
+}
+
+void ColumnSummary::rethrow_for(ByteView key) const {
+  rethrow_in_context(fmt::format("store '{}', key {}", store, state::key_excerpt(key_layout, key)));
+}
+
+std::string ColumnSummary::add(std::string_view column) {
+  text.append(text.empty() ? "" : ", ").append(column);
+  return fmt::format("column {} ({})", ++size, column);
+}
+
+std::string ColumnSummary::add_quantile(double fraction) {
+  has_invalid_quantile = has_invalid_quantile || !(fraction >= 0 && fraction <= 1);
+  return add(fmt::format("quantile {}", fraction));
+}
+
+}  // namespace weir::internal
