@@ -26,6 +26,7 @@ std::vector<Case> store_big_cases();
 std::vector<Case> scan_cases();
 std::vector<Case> restore_cases();
 std::vector<Case> count_cases();
+std::vector<Case> columns_cases();
 std::vector<Case> word_count_cases();
 std::vector<Case> averages_cases();
 std::vector<Case> ordering_cases();

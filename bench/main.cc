@@ -50,6 +50,7 @@ const std::array kJobs{
     Job{"count", "the count operator alone", count_cases},
     Job{"word-count", "lines to counts through every topic, as shipped", word_count_cases},
     Job{"averages", "quotes to average prices, as shipped", averages_cases},
+    Job{"columns", "a percentile against a sum, through App", columns_cases},
     Job{"windows", "windowed counts through App", windows_cases},
     Job{"join", "a stream-table join through App", join_cases},
     Job{"ordering", "event-time order after a repartition against arrival order", ordering_cases},

@@ -9,7 +9,7 @@ import sys
 
 JOBS = ["append", "replay", "tail", "many-consumers", "groups", "compression", "compaction", "many-topics", "json",
         "store-hot", "store-cold", "store-big", "scan", "restore", "count", "word-count", "averages", "sessions",
-        "queries", "app-restart", "windows", "join", "ordering", "avro"]
+        "queries", "app-restart", "columns", "windows", "join", "ordering", "avro"]
 # Of these one case: they sync hundreds of partitions one by one, for minutes.
 SYNCING_JOBS = {"durable": "1p.64", "transactions": "10_partitions.1_at_once", "restart": "fsync",
                 "session-pool": "blocking.512"}
