@@ -28,6 +28,7 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
   };
   RecordedPlan record;
   record.application_id = id;
+  record.outputs = output_types(plan);
   for (std::uint32_t i = 0; i < plan.sub_topologies.size(); ++i) {
     const SubTopology& part = plan.sub_topologies[i];
     record.sub_topologies.push_back(

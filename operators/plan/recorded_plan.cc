@@ -113,6 +113,25 @@ Result<RecordedPlan::SourceTopic> read_source(const File::SourceTopic& from) {
   return to;
 }
 
+void write_output(const std::string& topic, const OutputType& from, File::Output& to) {
+  to.set_topic(topic);
+  to.set_key_layout(from.key_layout);
+  to.set_value_layout(from.value_layout);
+  to.set_window_size_ms(from.windows.size_ms);
+  to.set_calendar_unit(from.windows.calendar_unit);
+  to.set_time_zone(from.windows.time_zone);
+}
+
+OutputTypes read_outputs(const File& file) {
+  OutputTypes outputs;
+  for (const File::Output& one : file.outputs()) {
+    outputs[one.topic()] = {one.key_layout(),
+                            one.value_layout(),
+                            {one.window_size_ms(), one.calendar_unit(), one.time_zone()}};
+  }
+  return outputs;
+}
+
 }  // namespace
 
 const RecordedPlan::SourceTopic* RecordedPlan::find_source(const std::string& name) const {
@@ -188,6 +207,9 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
       earlier.set_value_layout(layout);
     }
   }
+  for (const auto& [topic, type] : plan.outputs) {
+    write_output(topic, type, *file.add_outputs());
+  }
   return file.SerializeAsString();
 }
 
@@ -248,6 +270,7 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
   for (const File::EarlierLayout& earlier : file.earlier_layouts()) {
     plan.earlier_layouts[earlier.changelog_topic()].push_back(earlier.value_layout());
   }
+  plan.outputs = read_outputs(file);
   return plan;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/output_types.h>
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
@@ -82,6 +83,8 @@ struct RecordedPlan {
   // A task reads several partitions of an input, whose cuts version 0.3 would ignore. Stored as
   // format 4.
   bool reads_families = false;
+  // Only for tools; a change needs no migration. Empty in plans up to version 0.4.
+  OutputTypes outputs = {};
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   std::uint64_t generation_of(const std::string& changelog) const;

@@ -28,6 +28,8 @@ class Calendar {
   // No period is longer.
   std::int64_t length_max_ms() const;
   std::string describe() const;
+  CalendarUnit unit() const { return unit_; }
+  const TimeZone& zone() const { return zone_; }
   const std::string& zone_name() const { return zone_name_; }
 
  private:

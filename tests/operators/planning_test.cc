@@ -275,6 +275,7 @@ RecordedPlan recorded() {
   Uuid id;
   id.bytes[0] = 7;
   plan.source_topics = {{"lines", id, 3}, {"other", Uuid{}, 1}};
+  plan.outputs = {{"word-counts", {"windowed<string>", "long", {5, 2, "Europe/Berlin"}}}};
   return plan;
 }
 
