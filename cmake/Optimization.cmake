@@ -20,7 +20,7 @@ set(weir_hot_sources
   "^operators/session/(session_(effects|rows|store|turns|worker)|family_source|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
   "^apps/cli/(csv_reader|sorted_rows)" "^apps/input/"
-  "^apps/lib/main/(file_records|line_batch|read_command|record_|run_files|sorted_input|spool|transient_)"
+  "^apps/lib/main/(csv_results|file_records|line_batch|read_command|record_|run_files|sorted_input|spool|transient_)"
   "^apps/examples/(count_words|rises|temperatures)"
   "^apps/cli/(iso_time|json_lines|line_reader)" "^apps/lib/export/core/json_splitter"
   "^apps/weir/(line_parser|named_fields|produce_command)"

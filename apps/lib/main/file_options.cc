@@ -63,7 +63,17 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                  "Exit with 0 although --read lost records or timers for this reason; repeatable")
       ->check(CLI::IsMember({"late", "null_key", "future_timestamp", "timers"}))
       ->needs(read);
-  app.callback([dependent, read, load] {
+  app.get_option("--output-format")
+      ->description("Output format; json prints one object per line, and csv requires --read")
+      ->type_name("text|json|csv")
+      ->transform([&options](const std::string& format) {
+        options.prints_csv = format == "csv";
+        return options.prints_csv ? "text" : format;
+      });
+  app.callback([&options, dependent, read, load] {
+    if (options.prints_csv && read->count() == 0) {
+      throw CLI::RequiresError("--output-format csv", "--read; for a topic, use `weir export`");
+    }
     for (const CLI::Option* const option : dependent) {
       if (option->count() > 0 && read->count() + load->count() == 0) {
         throw CLI::RequiresError(option->get_name(), "--read or --load");

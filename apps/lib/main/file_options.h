@@ -16,6 +16,7 @@ struct FileOptions {
   std::vector<std::string> allowed_losses;
   FileFormat format;
   bool keeps_order = false;
+  bool prints_csv = false;
 };
 
 // Call it after cli::add_application_options(). `options` outlives `app`.

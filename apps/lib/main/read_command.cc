@@ -2,6 +2,7 @@
 
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/main/csv_results.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/record_order.h"
 #include "apps/lib/main/run_files.h"
@@ -52,6 +53,23 @@ Status print_results(OrderedRun& run, const internal::UserTopics& topics, cli::F
     }));
   }
   return {};
+}
+
+Status print_csv_results(OrderedRun& run, internal::OutputTypes types) {
+  for (const auto& entry : run.outputs) {  // the dead-letter topic has no type
+    types.try_emplace(entry.first, internal::OutputType{"string", "string"});
+  }
+  CsvResults table(types);
+  for (auto& entry : run.outputs) {
+    Status added;
+    WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
+      added = table.add(entry.first, record);
+      return added.ok();
+    }));
+    WEIR_TRY(added);
+  }
+  cli::Output out;
+  return table.print(out);
 }
 
 // Empty if the program or its settings have asked for such records to be dropped.
@@ -121,7 +139,8 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
   scratch.reset();
   std::signal(SIGPIPE, SIG_IGN);  // `| head` must not hide a loss
   flush_stdout().ignore("run_program() reports it");
-  WEIR_TRY(print_results(run, topics, options.common.format));
+  WEIR_TRY(files.prints_csv ? print_csv_results(run, internal::output_types(topology))
+                            : print_results(run, topics, options.common.format));
   return report_losses(program, run, settings, files) ? cli::kRuntimeFailure : cli::kOk;
 }
 

@@ -1,13 +1,49 @@
 #include "apps/lib/export/core/cell_text.h"
 
+#include "apps/lib/export/core/json_splitter.h"
+
 #include <weir/runtime/json_text.h>
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 
 namespace weir::exporting {
+namespace {
+
+// Leading apostrophes are passed over so that a reader can remove the one that is added.
+bool looks_like_formula(std::string_view text) {
+  if (json_number_size(text) == text.size()) {
+    return false;
+  }
+  text.remove_prefix(std::min(text.find_first_not_of("' "), text.size()));
+  // The last four are the full-width forms, which spreadsheets accept in East Asian locales.
+  constexpr std::string_view kStarts[] = {"=",  "+",      "-",      "@",      "\t",    "\r",
+                                          "\n", "\uFF1D", "\uFF0B", "\uFF0D", "\uFF20"};
+  return std::ranges::any_of(kStarts, [&](std::string_view one) { return text.starts_with(one); });
+}
+
+// Semicolons and tabs are separators in some locales.
+bool needs_csv_quotes(char byte) {
+  return byte == ',' || byte == '"' || byte == ';' || static_cast<unsigned char>(byte) < 0x20;
+}
+
+}  // namespace
+
+void append_csv_text(std::string_view text, std::string& out) {
+  const bool is_formula = looks_like_formula(text);
+  if (!is_formula && !text.empty() && std::ranges::none_of(text, needs_csv_quotes)) {
+    out += text;
+    return;
+  }
+  out += is_formula ? "\"'" : "\"";
+  for (const char byte : text) {
+    out.append(byte == '"' ? 2 : 1, byte);
+  }
+  out += '"';
+}
 
 void append_integer(std::int64_t value, std::string& out) {
   std::array<char, 20> digits{};

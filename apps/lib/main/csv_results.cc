@@ -1,0 +1,147 @@
+#include "apps/lib/main/csv_results.h"
+
+#include "apps/cli/escape.h"
+#include "apps/lib/export/core/cell_text.h"
+#include "apps/lib/export/core/json_splitter.h"
+#include "apps/lib/main/row_fields.h"
+
+#include <weir/state/internal/type_layout.h>
+#include <weir/state/serde_text.h>
+
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace weir::main_program {
+namespace {
+
+constexpr std::size_t kResultColumnsMax = 1000;
+
+// The number of elements of a pair, a tuple or a plain struct; otherwise 0.
+std::size_t element_count(std::string_view layout) {
+  const state::TypeLayout type = state::take_layout(layout);
+  const bool has_elements = type.name == "pair" || type.name == "tuple" || type.name == "aggregate";
+  return has_elements ? type.arguments.size() : 0;
+}
+
+bool has_named_members(std::string_view layout) {
+  return layout.starts_with("json") && !layout.starts_with("json<map");
+}
+
+}  // namespace
+
+CsvResults::CsvResults(const internal::OutputTypes& types) {
+  if (types.size() > 1) {
+    column_of("topic");
+  }
+  for (const auto& [topic, type] : types) {
+    const internal::OutputKeys keys(type);
+    const std::size_t elements = element_count(keys.layout());
+    for (std::size_t i = 1; i <= elements; ++i) {
+      column_of(fmt::format("key_{}", i));
+    }
+    if (elements == 0) {
+      column_of("key");
+    }
+    if (keys.has_windows()) {
+      column_of("window_start");
+      column_of("window_end");
+    }
+    topics_.emplace(topic, TopicForm{keys, type.value_layout});
+  }
+  fixed_columns_ = columns_.size();
+}
+
+std::size_t CsvResults::column_of(const std::string& name) {
+  const auto [column, is_new] = columns_.try_emplace(name, columns_.size());
+  if (is_new) {
+    header_ += header_.empty() ? "" : ",";
+    exporting::append_csv_text(name, header_);
+    cells_.emplace_back();
+  }
+  return column->second;
+}
+
+Status CsvResults::set_cell(const std::string& name, std::string_view text) {
+  if (text.find('\0') != std::string_view::npos) {
+    return exporting::column_error(name, "CSV cannot hold a NUL character; use -o json");
+  }
+  const std::size_t column = column_of(name);
+  cells_[column].clear();
+  exporting::append_csv_text(text, cells_[column]);
+  return {};
+}
+
+Status CsvResults::set_field(const std::string& name, std::string_view layout, ByteView bytes) {
+  // value_json() would round the numbers in JSON. A zero starts a schema id.
+  const bool is_json = layout.starts_with("json") && !bytes.starts_with('\0');
+  const std::string json = is_json ? std::string(bytes) : state::value_json(layout, bytes);
+  exporting::TextArena arena;
+  exporting::JsonSplitter splitter(arena);
+  std::vector<ExportMember> parts;
+  WEIR_TRY_ASSIGN(const ExportValue whole, splitter.split(json, parts));
+  const bool has_elements = whole.kind == ExportValue::Kind::kArray && element_count(layout) > 0;
+  if (has_elements) {
+    WEIR_TRY_ASSIGN(parts, splitter.elements(json));
+  } else if (name == "key" || whole.kind != ExportValue::Kind::kObject ||
+             !has_named_members(layout)) {
+    parts = {{name, whole}};
+  }
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    std::string column =
+        has_elements ? fmt::format("{}_{}", name, i + 1) : std::string(parts[i].name);
+    if (name != "key" && column_of(column) < fixed_columns_) {
+      column.insert(0, "value.");
+    }
+    if (column_of(column) >= kResultColumnsMax) {
+      return exporting::column_error(
+          column, fmt::format("CSV has at most {} columns; use -o json", kResultColumnsMax));
+    }
+    const ExportValue& value = parts[i].value;
+    WEIR_TRY(value.kind == ExportValue::Kind::kNull ? Status() : set_cell(column, value.text));
+  }
+  return {};
+}
+
+Status CsvResults::set_key(const internal::OutputKeys& keys, ByteView bytes) {
+  const std::optional<internal::OutputKeys::Window> window = keys.split(bytes);
+  if (!window.has_value()) {
+    return set_field("key", keys.layout(), bytes);
+  }
+  WEIR_TRY(set_field("key", keys.layout(), window->key));
+  WEIR_TRY(set_cell("window_start", window->start));
+  return window->end.empty() ? Status() : set_cell("window_end", window->end);
+}
+
+Status CsvResults::add(const std::string& topic, const FileRun::Output& record) {
+  const TopicForm& form = topics_.at(topic);
+  std::ranges::fill(cells_, std::string());
+  WEIR_TRY(topics_.size() > 1 ? set_cell("topic", topic) : Status());
+  if (record.key.has_value()) {
+    WEIR_TRY(set_key(form.keys, *record.key));
+  }
+  if (record.value.has_value()) {
+    WEIR_TRY(set_field("value", form.value_layout, *record.value));
+  }
+  std::string rank;
+  append_unsigned(rank, row_count_++);
+  std::string row;
+  append_unsigned(row, cells_.size());
+  return rows_.add(rank, row + fmt::format("{}", fmt::join(cells_, ",")));
+}
+
+Status CsvResults::print(cli::Output& out) {
+  if (columns_.size() == fixed_columns_) {
+    column_of("value");
+  }
+  const bool escapes = cli::stdout_is_terminal();
+  out.line(escapes ? cli::escaped(header_) : header_);
+  return rows_.drain([&](ByteView row) {
+    const std::uint64_t missing = columns_.size() - take_unsigned(row);
+    out.line((escapes ? cli::escaped(row) : std::string(row)) + std::string(missing, ','));
+    return !out.broken();
+  });
+}
+
+}  // namespace weir::main_program
