@@ -1,8 +1,10 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/report/group_reset.h"
+#include "apps/lib/report/output_type_cache.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/consume_plan.h"
+#include "apps/weir/recorded_types.h"
 #include "apps/weir/report_access.h"
 #include "apps/weir/schema_printer.h"
 
@@ -64,6 +66,10 @@ class ConsumeRun final : private GroupListener {
     WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
     WEIR_TRY(waits_out(plan_.failure) ? plan_.failure : Status());
     note_failure(plan_.failure);
+    if (!format_.is_chosen && !schemas_) {
+      const auto type = report::recorded_output_type(access_of(log_, common_), options_.topic);
+      apply_recorded_type(type.ok() ? *type : internal::OutputType(), format_);
+    }
     split_keys_.emplace(log_.backend(), options_.topic, plan_.topic.partitions);
     if (!settings_.group_id.empty()) {
       WEIR_TRY(report::check_group_may_move(access_of(log_, common_), settings_.group_id));
@@ -355,7 +361,7 @@ class ConsumeRun final : private GroupListener {
   const ConsumeOptions& options_;
   const log::ConsumerOptions& settings_;
   LogHandle& log_;
-  const RecordFormat format_ = record_format_of(options_);
+  RecordFormat format_ = record_format_of(options_);
   std::optional<SchemaPrinter> schemas_;
   bool cannot_decode_ = false;
   bool may_hint_;

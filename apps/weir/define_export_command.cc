@@ -22,9 +22,10 @@ void add_file_export_options(CLI::App& command, ExportCommandOptions& options) {
   one_of(command.add_option("--format", options.format, "File format (default: jsonl)"),
          {"jsonl", "csv"})
       ->needs(to);
-  one_of(command.add_option("--folders", options.folders,
-                            "Folders by the records' timestamps in UTC (default: day)"),
-         {"day", "hour", "none"})
+  one_of(
+      command.add_option("--folders", options.folders,
+                         "Folders by the window's start, or the timestamp in UTC (default: day)"),
+      {"day", "hour", "none"})
       ->needs(to);
   command
       .add_option("--roll-bytes", options.roll_bytes,
@@ -89,7 +90,7 @@ void define_export_command(CommandLine& line) {
        "Deliver a topic to files or PostgreSQL exactly once",
        {"weir export orders --to-dir out", "weir export orders --to-dir out --format csv --follow",
         "weir export revenue --to-postgres postgresql://weir@db/shop --mode upsert",
-        "weir export word-counts --to-postgres shop --mode upsert --value-format long",
+        "weir export word-counts --to-postgres shop --mode upsert",
         "weir export shop.public.orders --to-postgres copy --value-format debezium"},
        "The offsets are stored in the destination together with the data, so running the command\n"
        "again continues where it stopped. Only committed records are read. Give a password in\n"
@@ -102,11 +103,13 @@ void define_export_command(CommandLine& line) {
   command.add_flag("-f,--follow", options.follow, "Export new records until interrupted");
   add_file_export_options(command, options);
   add_postgres_export_options(command, options);
-  one_of(command.add_option("--key-format", options.key_format,
-                            "How to decode keys (default: by their schema id, or as string)"),
+  one_of(command.add_option(
+             "--key-format", options.key_format,
+             "How to decode keys (default: by recorded type or schema id, or as string)"),
          export_formats());
-  one_of(command.add_option("--value-format", options.value_format,
-                            "How to decode values (default: by their schema id, or as json)"),
+  one_of(command.add_option(
+             "--value-format", options.value_format,
+             "How to decode values (default: by recorded type or schema id, or as json)"),
          export_formats());
   add_registry_options(command, options.registry);
   command.add_option("--metadata-prefix", options.metadata_prefix,

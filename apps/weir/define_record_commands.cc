@@ -19,9 +19,11 @@ void add_record_format(CLI::App& command, RecordFormat& format,
       .add_option("--separator,--key-separator", format.separator,
                   "Column separator (default: '\\t')")
       ->transform(separator_bytes);
-  one_of(command.add_option("--key-format", format.key_format, "How to decode keys"), formats);
-  one_of(command.add_option("--value-format", format.value_format, "How to decode values"),
-         formats);
+  const auto note = [&format](const std::string& /*name*/) { format.is_chosen = true; };
+  one_of(command.add_option("--key-format", format.key_format, "How to decode keys"), formats)
+      ->each(note);
+  one_of(command.add_option("--value-format", format.value_format, "How to decode values"), formats)
+      ->each(note);
 }
 
 void add_schema_input(CLI::App& command, SchemaInputOptions& options) {
@@ -116,17 +118,16 @@ void define_produce(CommandLine& line) {
 }
 
 void define_consume(CommandLine& line) {
-  auto [command, options] =
-      line.add(line.root(),
-               {"consume",
-                "Print the records of a topic",
-                {"weir consume orders --last 10 --follow",
-                 "weir consume orders --partition 0 --offset 100 --max-messages 5",
-                 "weir consume word-counts --print-key --value-format long",
-                 "weir consume orders --time 2026-03-01 -o json",
-                 "weir consume orders --group audit", "weir consume orders --value-format schema"},
-                "A group's committed offsets take precedence over --from-beginning and --latest."},
-               consume);
+  auto [command, options] = line.add(
+      line.root(),
+      {"consume",
+       "Print the records of a topic",
+       {"weir consume orders --last 10 --follow",
+        "weir consume orders --partition 0 --offset 100 --max-messages 5",
+        "weir consume word-counts --print-key", "weir consume orders --time 2026-03-01 -o json",
+        "weir consume orders --group audit", "weir consume orders --value-format schema"},
+       "A group's committed offsets take precedence over --from-beginning and --latest."},
+      consume);
   command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
   command.add_option("--partition", options.partition, "Read only this partition");
   command.add_flag("--from-beginning", options.from_beginning,

@@ -4,7 +4,10 @@
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/report/json_values.h"
+#include "apps/lib/report/output_type_cache.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/recorded_types.h"
+#include "apps/weir/report_access.h"
 
 #include <weir/export/export.h>
 #include <weir/export/file_destination.h>
@@ -128,6 +131,11 @@ Status export_from(LogHandle& log, const CommonOptions& common, const ExportComm
                    ExportOptions options) {
   WEIR_TRY_ASSIGN(const SerdeEnvironment serdes, open_registry(command.registry, log.backend()));
   options.schema_registry = serdes.schema_registry;
+  options.find_types = [&]() -> Result<std::optional<ExportTypes>> {
+    WEIR_TRY_ASSIGN(const internal::OutputType type,
+                    report::recorded_output_type(access_of(log, common), command.topic));
+    return export_types_of(type, command.metadata_prefix);
+  };
   if (log.embedded() != nullptr && options.on_error != ExportErrorPolicy::kDeadLetter) {
     log::observe_silence({});  // the silence of the holder must not end this export
     options.open_publishing_log = std::bind_front(connect_to_holder, common.data);

@@ -27,6 +27,27 @@ void add_decoded_field(std::string& object, std::string_view name, const Nullabl
   }
 }
 
+std::optional<internal::OutputKeys::Window> window_of(const RecordFormat& text,
+                                                      const RecordView& record) {
+  return text.windowed_keys && !record.key.is_null() ? text.windowed_keys->split(record.key.view())
+                                                     : std::nullopt;
+}
+
+void print_json_record(Output& out, const RecordFormat& text, const TopicPartition& partition,
+                       const RecordView& record, const DecodedFields& decoded) {
+  std::string object = json_record(partition, record);
+  if (const auto window = window_of(text, record)) {
+    object.pop_back();
+    object += fmt::format(R"(,"decodedKey":{{"key":{},"start":"{}","end":{}}}}})",
+                          value_json(text.key_format, window->key), window->start,
+                          window->end.empty() ? "null" : '"' + window->end + '"');
+  } else {
+    add_decoded_field(object, "decodedKey", record.key, text.key_format, decoded.key);
+  }
+  add_decoded_field(object, "decodedValue", record.value, text.value_format, decoded.value);
+  out.line(object);
+}
+
 bool hint_for_field(RecordPart part, ByteView bytes, HeadersView headers,
                     const std::string& format) {
   const bool has_id_header = has_schema_id({}, headers, part);
@@ -77,18 +98,16 @@ std::vector<std::string> field_formats() {
 bool hint_if_binary(const RecordFormat& text, const RecordView& record) {
   return hint_for_field(RecordPart::kValue, record.value.view_or_empty(), record.headers,
                         text.value_format) ||
-         (text.print_key && hint_for_field(RecordPart::kKey, record.key.view_or_empty(),
-                                           record.headers, text.key_format));
+         (text.print_key && !text.windowed_keys &&
+          hint_for_field(RecordPart::kKey, record.key.view_or_empty(), record.headers,
+                         text.key_format));
 }
 
 void print_record(Output& out, Format format, const RecordFormat& text,
                   const TopicPartition& partition, const RecordView& record,
                   const DecodedFields& decoded) {
   if (format == Format::kJson) {
-    std::string object = json_record(partition, record);
-    add_decoded_field(object, "decodedKey", record.key, text.key_format, decoded.key);
-    add_decoded_field(object, "decodedValue", record.value, text.value_format, decoded.value);
-    out.line(object);
+    print_json_record(out, text, partition, record, decoded);
     return;
   }
   const auto write = [&](std::string_view field) {
@@ -120,7 +139,12 @@ void print_record(Output& out, Format format, const RecordFormat& text,
     out.write(text.separator);
   }
   if (text.print_key) {
-    write_field(record.key, text.key_format, decoded.key);
+    const auto window = window_of(text, record);
+    write_field(window ? NullableBytes(window->key) : record.key, text.key_format, decoded.key);
+    if (window) {
+      out.write(fmt::format("{0}{1}{0}{2}", text.separator, window->start,
+                            window->end.empty() ? "null" : window->end));
+    }
     out.write(text.separator);
   }
   write_field(record.value, text.value_format, decoded.value);

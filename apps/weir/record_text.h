@@ -2,6 +2,7 @@
 
 #include "apps/cli/output.h"
 
+#include <weir/operators/internal/output_types.h>
 #include <weir/runtime/record.h>
 
 #include <optional>
@@ -18,8 +19,11 @@ struct RecordFormat {
   bool print_offset = false;
   bool print_timestamp = false;
   std::string separator = "\t";
-  std::string key_format = "string";  // a serde's name, or hex
+  std::string key_format = "string";  // a serde's name, a type layout, or hex
   std::string value_format = "string";
+  bool is_chosen = false;  // the command line names a format
+  // Set if the keys have windows. `key_format` then applies to the rest of a key.
+  std::optional<internal::OutputKeys> windowed_keys = {};
   bool escapes = stdout_is_terminal();  // files and pipes receive the bytes unchanged
 };
 

@@ -103,8 +103,9 @@ class Files(ExportCase):
                 when = datetime.datetime.fromtimestamp(json.loads(line)["timestamp"] / 1000, datetime.UTC)
                 self.assertEqual(path.parent.name, f"dt={when:%Y-%m-%d}")
 
-    def test_word_counts_need_their_format(self):
+    def test_numbers_without_a_recorded_type_need_their_format(self):
         self.word_count("--text", "-", stdin=b"b a b\n")
+        self.weir("app", "reset", "word-count", "--execute")
         self.export(topic="word-counts", code=1)
         self.assertIn("--value-format", self.stderr)
         self.assertNotIn("registry", self.stderr)

@@ -20,6 +20,17 @@ MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/export.md
 
 
 class Postgres(PostgresCase):
+    def test_windows_by_their_recorded_types(self):
+        readings = pathlib.Path(self.folder, "readings.csv")
+        readings.write_text("room,celsius,at\nlab,21.5,2026-03-02T08:10:00Z\nlab,19,2026-03-02T09:05:00Z\n")
+        self.run_program("temperatures", "--load", str(readings), "--finish")
+        for mode, room in (("append", "_key"), ("upsert", "_key->>'key'")):
+            self.export("--mode", mode, "--table", mode, topic="hourly-maxima")
+            self.assertEqual(self.rows(f"SELECT {room} AS room, (_window_start AT TIME ZONE 'UTC')::text AS start, "
+                                       f"(_window_end - _window_start)::text AS size, value FROM {mode} ORDER BY 2"),
+                             [("lab", "2026-03-02 08:00:00", "01:00:00", decimal.Decimal("21.5")),
+                              ("lab", "2026-03-02 09:00:00", "01:00:00", 19)])
+
     def test_stops_after_a_restore_and_continues_where_the_histories_part(self):
         backups = os.path.join(self.folder, "backups")
         self.create()

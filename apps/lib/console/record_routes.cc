@@ -2,6 +2,7 @@
 
 #include "apps/lib/console/log_source.h"
 #include "apps/lib/report/json_values.h"
+#include "apps/lib/report/output_type_cache.h"
 #include "apps/lib/report/record_scan.h"
 #include "apps/lib/report/record_writer.h"
 
@@ -75,6 +76,11 @@ Result<report::RecordFormats> requested_formats(const Request& request) {
                                 .value = request.text("format").value_or("auto")};
   WEIR_TRY(report::check_field_format(formats.key));
   WEIR_TRY(report::check_field_format(formats.value));
+  if (formats.key == "auto" || formats.value == "auto") {
+    auto& types = request.view().state->get<report::OutputTypeCache>(
+        [&] { return std::make_shared<report::OutputTypeCache>(log_access_of(request)); });
+    formats.recorded = types.type_of(request.path("topic"));
+  }
   return formats;
 }
 

@@ -152,6 +152,19 @@ FieldDecoder::FieldDecoder(std::string format, SchemaRegistry* registry, RecordP
   }
 }
 
+void FieldDecoder::use_recorded_type(const internal::OutputType& type) {
+  if (format_ != "auto") {
+    return;
+  }
+  std::string layout = type.value_layout;
+  if (part_ == RecordPart::kKey) {
+    const internal::OutputKeys keys(type);
+    layout = keys.layout();
+    windowed_keys_ = keys.has_windows() ? std::optional(keys) : std::nullopt;
+  }
+  format_ = internal::is_binary_layout(layout) ? layout : format_;
+}
+
 void FieldDecoder::note_failure(const Error& error) {
   registry_failure_ = error;
   is_registry_down_ = is_retriable(error.code()) || error.code() == Errc::kUnauthorized;
@@ -211,6 +224,23 @@ Result<Field> FieldDecoder::decode_with_schema(ByteView bytes, HeadersView heade
 }
 
 Field FieldDecoder::decode_whole(ByteView bytes, HeadersView headers) {
+  if (!windowed_keys_) {
+    return decode_unwindowed(bytes, headers);
+  }
+  const std::optional<internal::OutputKeys::Window> window = windowed_keys_->split(bytes);
+  if (!window) {
+    return fallback_field(bytes, "the bytes are too short for a windowed key");
+  }
+  Field field = decode_unwindowed(window->key, headers);
+  if (!field.error.empty()) {
+    return fallback_field(bytes, "the key of the window: " + field.error);
+  }
+  field.format = windowed_keys_->has_sessions() ? "session_windowed" : "windowed";
+  field.text += "@" + window->start + (window->end.empty() ? "" : "/" + window->end);
+  return field;
+}
+
+Field FieldDecoder::decode_unwindowed(ByteView bytes, HeadersView headers) {
   const bool is_auto = format_ == "auto";
   const bool uses_schema = format_ == "schema" || format_ == "avro" ||
                            (format_ == "protobuf" && has_schema_id(bytes, headers, part_)) ||
@@ -241,7 +271,7 @@ std::optional<Field> FieldDecoder::decode(const NullableBytes& bytes, HeadersVie
 }
 
 bool FieldDecoder::is_shown_as_stored(ByteView bytes, HeadersView headers) const {
-  return (format_ == "auto" || format_ == "text" || format_ == "json") &&
+  return !windowed_keys_ && (format_ == "auto" || format_ == "text" || format_ == "json") &&
          bytes.find('\\') == ByteView::npos && !has_schema_id(bytes, headers, part_) &&
          !is_binary_field(bytes);
 }

@@ -2,6 +2,7 @@
 
 #include "apps/lib/report/json.h"
 
+#include <weir/operators/internal/output_types.h>
 #include <weir/runtime/record.h>
 #include <weir/state/schemas/record_converter.h>
 
@@ -51,6 +52,9 @@ class FieldDecoder {
   explicit FieldDecoder(std::string format = "auto", SchemaRegistry* registry = nullptr,
                         RecordPart part = RecordPart::kValue);
 
+  // Makes `auto` decode by what an application recorded for these keys or values.
+  void use_recorded_type(const internal::OutputType& type);
+
   // nullopt for null. The text is cut to `bytes_max`, between two characters.
   std::optional<Field> decode(const NullableBytes& bytes, HeadersView headers = {},
                               std::size_t bytes_max = kFieldBytesDefault);
@@ -65,12 +69,14 @@ class FieldDecoder {
 
  private:
   Field decode_whole(ByteView bytes, HeadersView headers);
+  Field decode_unwindowed(ByteView bytes, HeadersView headers);
   Result<Field> decode_with_schema(ByteView bytes, HeadersView headers);
   bool names_schema(ByteView bytes, HeadersView headers);
   void note_failure(const Error& error);
   bool is_shown_as_stored(ByteView bytes, HeadersView headers) const;
 
   std::string format_;
+  std::optional<internal::OutputKeys> windowed_keys_;  // `format_` then applies to the rest
   SchemaRegistry* registry_;
   RecordPart part_;
   std::optional<RecordDecoder> schemas_;

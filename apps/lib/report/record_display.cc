@@ -29,7 +29,10 @@ Json shown_record_json(const ShownRecord& record) {
 RecordDisplay::RecordDisplay(const RecordFormats& formats, SchemaRegistry* registry)
     : formats_(formats),
       keys_(formats.key, registry, RecordPart::kKey),
-      values_(formats.value, registry, RecordPart::kValue) {}
+      values_(formats.value, registry, RecordPart::kValue) {
+  keys_.use_recorded_type(formats.recorded);
+  values_.use_recorded_type(formats.recorded);
+}
 
 bool RecordDisplay::contains(const RecordFilter& filter, const RecordView& record) {
   const std::string_view text = filter.contains;

@@ -18,6 +18,7 @@ struct RecordFormats {
   std::string value = "auto";
   std::size_t field_bytes_max = kFieldBytesDefault;
   std::size_t headers_max = 100;
+  internal::OutputType recorded = {};  // for a format that is "auto"
 };
 
 // A record matches if it meets both conditions.

@@ -2,6 +2,8 @@
 
 #include <weir/runtime/endian.h>
 
+#include <fmt/core.h>
+
 namespace weir::exporting {
 namespace {
 
@@ -13,13 +15,29 @@ std::string key_format_of(const ExportOptions& options) {
 
 }  // namespace
 
-DecodedBatch::DecodedBatch(const ExportOptions& options)
+DecodedBatch::Typed::Typed(ExportTypes given, SchemaRegistry* registry)
+    : types(std::move(given)),
+      keys(RecordPart::kKey, types.key_format, registry),
+      values(RecordPart::kValue, types.value_format, registry) {
+  for (const char* name : {"window_start", "window_end"}) {
+    window_columns.push_back(
+        {.name = types.column_prefix + name, .type = SchemaField::Type::kTimestamp});
+  }
+}
+
+DecodedBatch::DecodedBatch(const ExportOptions& options, bool keys_identify_rows)
     : keys_(RecordPart::kKey, key_format_of(options), options.schema_registry.get()),
-      values_(RecordPart::kValue, options.value_format, options.schema_registry.get()) {}
+      values_(RecordPart::kValue, options.value_format, options.schema_registry.get()),
+      registry_(options.schema_registry.get()),
+      keys_identify_rows_(keys_identify_rows) {}
 
 void DecodedBatch::keep_legacy_forms(bool keeps) {
   keys_.keep_legacy_forms(keeps);
   values_.keep_legacy_forms(keeps);
+}
+
+void DecodedBatch::use_types(std::optional<ExportTypes> types) {
+  typed_ = types ? std::make_unique<Typed>(*std::move(types), registry_) : nullptr;
 }
 
 Status DecodedBatch::add(PartitionId partition, const RecordView& record) {
@@ -30,20 +48,72 @@ Status DecodedBatch::add(PartitionId partition, const RecordView& record) {
                        .value = {},
                        .headers = record.headers};
   Entry entry{.original = &record, .key_begin = members_.size()};
-  WEIR_TRY(decode(keys_, record.key, record.headers, decoded.key).status());
+  WEIR_TRY(decode_key(record, decoded));
   if (decoded.key.schema_format && !has_schema_id(ByteView(), record.headers, RecordPart::kKey)) {
     if (const ByteView key = record.key.view(); key.size() > sizeof(std::int32_t) && key[0] == 0) {
       decoded.key_schema_id = load_be<std::int32_t>(key.data() + 1);
     }
   }
   entry.value_begin = members_.size();
-  WEIR_TRY_ASSIGN(const bool has_value,
-                  decode(values_, record.value, record.headers, decoded.value));
+  if (decoded.window) {
+    members_.push_back({typed_->window_columns[0].name, decoded.window->start});
+    members_.push_back({typed_->window_columns[1].name, decoded.window->end});
+  }
+  WEIR_TRY_ASSIGN(const bool has_value, decode(typed_ ? typed_->values : values_, record.value,
+                                               record.headers, decoded.value));
+  if (decoded.window) {
+    decoded.value.schema = with_window_columns(decoded.value.schema);
+  }
   decoded.is_tombstone = !has_value;
   entry.end = members_.size();
   records_.push_back(decoded);
   entries_.push_back(entry);
   return {};
+}
+
+Status DecodedBatch::decode_key(const RecordView& record, ExportRecord& decoded) {
+  if (typed_ && typed_->types.split_key && !record.key.is_null()) {
+    return decode_windowed_key(*typed_, record, decoded);
+  }
+  return decode(typed_ ? typed_->keys : keys_, record.key, record.headers, decoded.key).status();
+}
+
+Status DecodedBatch::decode_windowed_key(Typed& typed, const RecordView& record,
+                                         ExportRecord& decoded) {
+  const std::optional<ExportTypes::WindowedKey> parts = typed.types.split_key(record.key.view());
+  if (!parts) {
+    return typed.keys.unreadable("it is too short for the window that the application recorded");
+  }
+  const std::size_t first_member = members_.size();
+  WEIR_TRY(decode(typed.keys, parts->key, record.headers, decoded.key).status());
+  const ExportWindow window{keep_time(parts->start), keep_time(parts->end), parts->local_start};
+  decoded.window = window;
+  if (!keys_identify_rows_) {
+    return {};
+  }
+  const std::string_view whole = arena_.keep(fmt::format(
+      R"({{"key":{},"start":{}{}}})", decoded.key.whole.json, window.start.json,
+      typed.types.has_sessions ? fmt::format(R"(,"end":{})", window.end.json) : std::string()));
+  members_.resize(first_member);
+  decoded.key = {};
+  return split(typed.keys, {whole}, members_, decoded.key);
+}
+
+ExportValue DecodedBatch::keep_time(const std::string& text) {
+  if (text.empty()) {
+    return {};
+  }
+  const std::string_view json = arena_.keep('"' + text + '"');
+  return {ExportValue::Kind::kString, json, json.substr(1, text.size())};
+}
+
+std::span<const SchemaField> DecodedBatch::with_window_columns(
+    std::span<const SchemaField> schema) {
+  const auto [entry, is_new] = typed_->schemas.try_emplace(schema.data(), typed_->window_columns);
+  if (is_new) {
+    entry->second.insert(entry->second.end(), schema.begin(), schema.end());
+  }
+  return entry->second;
 }
 
 Result<bool> DecodedBatch::decode(FieldConverter& converter, NullableBytes bytes,
@@ -113,6 +183,11 @@ void DecodedBatch::clear() {
   arena_.clear();
   keys_.trim_cache();
   values_.trim_cache();
+  if (typed_ != nullptr) {
+    typed_->schemas.clear();
+    typed_->keys.trim_cache();
+    typed_->values.trim_cache();
+  }
 }
 
 }  // namespace weir::exporting

@@ -6,6 +6,8 @@
 #include <weir/export/export.h>
 
 #include <deque>
+#include <map>
+#include <memory>
 #include <span>
 #include <vector>
 
@@ -14,10 +16,13 @@ namespace weir::exporting {
 // Collects records in the form that destinations take. It borrows the records that are added.
 class DecodedBatch {
  public:
-  explicit DecodedBatch(const ExportOptions& options);
+  // `options` outlives it. If `keys_identify_rows`, a key keeps its window.
+  DecodedBatch(const ExportOptions& options, bool keys_identify_rows);
 
   // See ExportPosition::has_legacy_forms.
   void keep_legacy_forms(bool keeps);
+  // The types replace the formats of the options. Requires: the batch is empty.
+  void use_types(std::optional<ExportTypes> types);
   // Errors: kInvalidRecord; those of the schema registry. The record is then not added.
   Status add(PartitionId partition, const RecordView& record);
   // The caller writes and clears a full batch before it adds more.
@@ -42,6 +47,22 @@ class DecodedBatch {
     std::vector<ExportMember> members;
   };
 
+  // Decodes by recorded types.
+  struct Typed {
+    Typed(ExportTypes given, SchemaRegistry* registry);
+
+    ExportTypes types;
+    FieldConverter keys;
+    FieldConverter values;
+    std::vector<SchemaField> window_columns;
+    // The window's columns followed by a value's, by the address of the latter.
+    std::map<const SchemaField*, std::vector<SchemaField>> schemas;
+  };
+
+  Status decode_key(const RecordView& record, ExportRecord& decoded);
+  Status decode_windowed_key(Typed& typed, const RecordView& record, ExportRecord& decoded);
+  ExportValue keep_time(const std::string& text);
+  std::span<const SchemaField> with_window_columns(std::span<const SchemaField> schema);
   Status split(const FieldConverter& converter, const FieldConverter::Form& form,
                std::vector<ExportMember>& members, ExportField& field);
   // Returns false for null and for the event of a deletion.
@@ -50,6 +71,9 @@ class DecodedBatch {
 
   FieldConverter keys_;
   FieldConverter values_;
+  std::unique_ptr<Typed> typed_;  // null without types
+  SchemaRegistry* registry_;
+  const bool keys_identify_rows_;
   TextArena arena_;
   JsonSplitter splitter_{arena_};
   std::vector<ExportRecord> records_;

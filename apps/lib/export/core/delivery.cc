@@ -14,7 +14,7 @@ Delivery::Delivery(Backend& log, ExportDestination& destination, const ExportOpt
     : destination_(destination),
       options_(options),
       progress_(progress),
-      batch_(options),
+      batch_(options, destination.applies_tombstones()),
       dead_letters_(log, options.topic,
                     options.dead_letter_topic.empty() ? options.topic + ".export.dlq"
                                                       : options.dead_letter_topic) {}
@@ -31,6 +31,38 @@ Result<std::optional<ExportPosition>> Delivery::open() {
   commit_due_.reset();
   has_failed_ = false;
   return stored_;
+}
+
+Result<std::string> Delivery::choose_types() {
+  const std::string begun = stored_ ? stored_->types : std::string();
+  const bool has_begun =
+      stored_ && std::ranges::any_of(stored_->partitions, [](const ExportPosition::Partition& at) {
+        return at.next > Offset(0);
+      });
+  if (options_.key_format != "auto" || options_.value_format != "auto" ||
+      (has_begun && begun.empty())) {
+    batch_.use_types(std::nullopt);
+    return has_begun ? begun : std::string();
+  }
+  Result<std::optional<ExportTypes>> found =
+      options_.find_types ? options_.find_types() : std::optional<ExportTypes>();
+  if (has_begun && !found.ok() && is_retriable(found.error().code())) {
+    return found.error();
+  }
+  std::optional<ExportTypes> types = found.ok() ? *std::move(found) : std::nullopt;
+  std::string current = types ? types->name : std::string();
+  if (has_begun && begun != current) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("the export of topic {} to {} began with the recorded types ({}), {}; "
+                    "otherwise export to a new destination",
+                    options_.topic, destination_.name(), begun,
+                    current.empty() ? "which are no longer found. Start the application, and check "
+                                      "that this user may read __weir_plans"
+                                    : "but they are now (" + current + "). Undo that change"));
+  }
+  batch_.use_types(std::move(types));
+  return current;
 }
 
 void Delivery::set_growth(const internal::GrownTopic& topic) {

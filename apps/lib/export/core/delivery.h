@@ -20,6 +20,9 @@ class Delivery {
 
   // Opens the destination, drops all uncommitted work and returns the stored position.
   Result<std::optional<ExportPosition>> open();
+  // Decides after open() whether recorded types apply, and returns ExportPosition::types.
+  // Errors: kInvalidConfig if the export began with other types; an outage of the log.
+  Result<std::string> choose_types();
   // Requires: open() succeeded, and nothing that was delivered since is ahead of `position`.
   void move_to(ExportPosition position) { position_ = std::move(position); }
   const ExportPosition& position() const { return position_; }

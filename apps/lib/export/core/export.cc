@@ -85,6 +85,7 @@ class ExportRun {
     if (stored) {
       WEIR_TRY(check_.warn_of_old_tombstones(start));
     }
+    WEIR_TRY_ASSIGN(start.types, delivery_.choose_types());
     fresh_start_ = stored ? std::nullopt : std::optional(start);
     if (fresh_start_) {
       publisher_.move_to(start);

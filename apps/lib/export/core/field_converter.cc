@@ -89,8 +89,8 @@ Result<FieldConverter::Converted> FieldConverter::convert(ByteView bytes, Header
     case Kind::kHex:
       json_.append("\"").append(hex_text(bytes)).append("\"");
       break;
-    case Kind::kNumber:
-      WEIR_TRY(append_number(bytes));
+    case Kind::kLayout:
+      WEIR_TRY(append_by_layout(bytes));
       break;
     case Kind::kWindow:
     case Kind::kSession:
@@ -135,9 +135,9 @@ Status FieldConverter::append_string(ByteView bytes) {
   return {};
 }
 
-Status FieldConverter::append_number(ByteView bytes) {
+Status FieldConverter::append_by_layout(ByteView bytes) {
   json_ += state::value_json(format_, bytes);
-  if (json_.starts_with('{')) {
+  if (json_.starts_with('{') && json_ == fmt::format(R"({{"hex":"{}"}})", hex_text(bytes))) {
     return unreadable(fmt::format("it has {} bytes", bytes.size()));
   }
   return {};

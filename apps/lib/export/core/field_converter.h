@@ -16,7 +16,8 @@
 
 namespace weir::exporting {
 
-// Converts the keys or the values of a topic to JSON text, by one of export_formats().
+// Converts the keys or the values of a topic to JSON text, by one of export_formats() or by a type
+// layout.
 class FieldConverter {
  public:
   struct Form {
@@ -49,7 +50,7 @@ class FieldConverter {
     kJson,
     kString,
     kHex,
-    kNumber,
+    kLayout,
     kWindow,
     kSession,
     kSchema,
@@ -61,7 +62,7 @@ class FieldConverter {
   };
 
   Status append_string(ByteView bytes);
-  Status append_number(ByteView bytes);
+  Status append_by_layout(ByteView bytes);
   Status append_window(ByteView bytes);
   Result<Converted> convert_registered(ByteView bytes, HeadersView headers, TextArena& arena);
   Status spell_as_legacy_key(ByteView bytes, HeadersView headers);
@@ -72,7 +73,7 @@ class FieldConverter {
 
   RecordPart part_;
   std::string format_;
-  Kind kind_ = Kind::kNumber;
+  Kind kind_ = Kind::kLayout;
   bool detects_schema_;
   std::vector<SchemaField> declared_;  // by the format
   std::optional<RecordDecoder> decoder_;

@@ -1,4 +1,5 @@
 #include <weir/export/destination.h>
+#include <weir/runtime/json_text.h>
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
@@ -32,6 +33,7 @@ Result<ExportPosition> position_from(const nlohmann::json& stored) {
     position.history = stored.at("history").get<std::int64_t>();
   }
   position.grown_from = stored.value("grown_from", 0);
+  position.types = stored.value("types", std::string());
   position.has_legacy_forms = stored.value("legacy_forms", !stored.contains("last_records"));
   return position;
 }
@@ -48,11 +50,12 @@ std::string ExportPosition::to_json() const {
     horizons += fmt::format("{}{}", separator, partition.tombstone_horizon.value());
     lasts += fmt::format("{}[{},{}]", separator, partition.last.value(), partition.last_checksum);
   }
-  return fmt::format(R"({{"version":{},"topic_id":"{}",{}{}{}"last_records":[{}],"offsets":[{}],)"
+  return fmt::format(R"({{"version":{},"topic_id":"{}",{}{}{}{}"last_records":[{}],"offsets":[{}],)"
                      R"("tombstone_horizons":[{}]}})",
                      kPositionVersion, topic_id.to_string(),
                      history ? fmt::format(R"("history":{},)", *history) : "",
                      grown_from > 0 ? fmt::format(R"("grown_from":{},)", grown_from) : "",
+                     types.empty() ? "" : fmt::format(R"("types":{},)", json_string(types)),
                      has_legacy_forms ? R"("legacy_forms":true,)" : "", lasts, offsets, horizons);
 }
 

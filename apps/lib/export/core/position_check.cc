@@ -63,6 +63,7 @@ Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition
     WEIR_WARN("{}; exporting the topic from its start", problem);
   }
   ExportPosition first{topic.id, {}, history, position && position->has_legacy_forms};
+  first.types = position ? position->types : std::string();
   for (std::size_t i = 0; i < partitions_.size(); ++i) {
     WEIR_TRY_ASSIGN(const Offset horizon, tombstone_horizon(i));
     first.partitions.push_back({offsets_[i].log_start, horizon});

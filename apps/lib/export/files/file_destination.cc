@@ -57,7 +57,9 @@ class FileDestination final : public ExportDestination {
           !encoded.ok()) {
         return written.records == 0 ? Result<Written>(encoded.error()) : written;
       }
-      WEIR_TRY_ASSIGN(const std::size_t file, file_for(records[written.records].timestamp));
+      const ExportRecord& record = records[written.records];
+      WEIR_TRY_ASSIGN(const std::size_t file,
+                      file_for(record.window ? record.window->local_start : record.timestamp));
       WEIR_TRY(staged_.append(file, line_));
       ++written.records;
       written.wants_commit =

@@ -20,6 +20,10 @@ class JsonLinesEncoder final : public LineEncoder {
     out += R"(,"timestamp":)";
     append_integer(record.timestamp, out);
     out.append(R"(,"key":)").append(record.key.whole.json);
+    if (record.window) {
+      out.append(R"(,"window_start":)").append(record.window->start.json);
+      out.append(R"(,"window_end":)").append(record.window->end.json);
+    }
     out.append(R"(,"value":)").append(record.value.whole.json);
     append_headers(record.headers, out);
     // In valid JSON, a line break can only be white space.

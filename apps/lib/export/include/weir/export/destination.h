@@ -41,6 +41,8 @@ struct ExportPosition {
   /// The partition count before the topic grew, while an added partition waits for earlier records
   /// of its keys; otherwise 0.
   std::int32_t grown_from = 0;
+  /// The application's recorded types with which `weir export` began; empty if it used none.
+  std::string types = {};
 
   /// Returns the stored form (`docs/internals/formats/export.md`).
   std::string to_json() const;
@@ -92,6 +94,14 @@ struct ExportField {
   const ExportField* converted = nullptr;
 };
 
+/// The window of a result that `weir export` has decoded by the application's recorded types.
+struct ExportWindow {
+  ExportValue start;  ///< Its start in ISO 8601.
+  ExportValue end;    ///< Its end in ISO 8601; null if it is not known.
+  /// The start plus the UTC offset of the window's time zone.
+  Timestamp local_start = kNoTimestamp;
+};
+
 /// A record to export. Its views are valid for one call of `ExportDestination::write()`.
 struct ExportRecord {
   PartitionId partition;               ///< The partition of the record.
@@ -103,6 +113,8 @@ struct ExportRecord {
   HeadersView headers;                 ///< Its headers.
   /// The schema id in front of the key, or 0. To the log, keys with different ids are different.
   std::int32_t key_schema_id = 0;
+  /// Its window, if any. The start and the end are also among the members of `value`.
+  std::optional<ExportWindow> window = {};
 };
 
 /// A system that can store records and a position atomically.

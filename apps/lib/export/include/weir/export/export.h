@@ -35,6 +35,27 @@ struct ExportProgress {
   bool is_complete = false;  ///< Whether the end was reached. It is never true when following.
 };
 
+/// @cond INTERNAL
+// How to decode the output of an application. The weir tool derives it from the recorded plan.
+struct ExportTypes {
+  struct WindowedKey {
+    ByteView key;
+    std::string start;
+    std::string end;  // empty if it is not known
+    Timestamp local_start = kNoTimestamp;
+  };
+
+  std::string name = {};  // differs between types that give different results
+  // A type layout, or "auto". That of the key does not include a window.
+  std::string key_format = "auto";
+  std::string value_format = "auto";
+  // Set if the keys have windows. Returns nullopt for other bytes.
+  std::function<std::optional<WindowedKey>(ByteView)> split_key = {};
+  bool has_sessions = false;
+  std::string column_prefix = {};  // of window_start and window_end
+};
+/// @endcond
+
 /// The options of `run_export()`.
 struct ExportOptions {
   std::string topic;  ///< The topic to export.
@@ -81,6 +102,12 @@ struct ExportOptions {
   /// If set, it opens the log for publishing, on another thread. This serves an export that reads
   /// a directory without writing to it. After an error, it is called again later.
   std::function<Result<std::unique_ptr<Backend>>()> open_publishing_log = {};
+
+  /// @cond INTERNAL
+  // Called before reading if both formats are "auto", unless the export began without types. An
+  // error matters only to an export that began with them.
+  std::function<Result<std::optional<ExportTypes>>()> find_types = {};
+  /// @endcond
 };
 
 /// Returns the values of `ExportOptions::key_format` and `ExportOptions::value_format`.

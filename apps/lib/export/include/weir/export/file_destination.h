@@ -20,7 +20,8 @@ struct FileDestinationOptions {
     kJsonLines,  ///< One JSON object per line.
     kCsv         ///< Comma-separated values.
   };
-  /// How files are grouped into folders, by the records' timestamps in UTC.
+  /// How files are grouped into folders, by the records' timestamps in UTC or by the local start of
+  /// their `ExportRecord::window`.
   enum class Folders : std::uint8_t {
     kNone,  ///< No folders by time.
     kDay,   ///< For example, `dt=2026-03-01`.
