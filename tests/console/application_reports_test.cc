@@ -99,6 +99,45 @@ TEST_F(ApplicationReport, BlamesAPartitionOnlyIfAnotherHasPassedTheWindow) {
   EXPECT_EQ(held.since, kNoon + 250'000);
 }
 
+TEST_F(ApplicationReport, NamesTheStoreAndTheInputInsteadOfGeneratedNames) {
+  const std::string regrouped = "shop-totals-repartition";
+  app().repartition_topics = {regrouped};
+  app().operators = {{.name = "KSTREAM-SOURCE-0",
+                      .kind = "source",
+                      .children = {"KSTREAM-MAP-1"},
+                      .topics = {"orders"}},
+                     {.name = "KSTREAM-MAP-1",
+                      .kind = "processor",
+                      .children = {"KSTREAM-SINK-2"},
+                      .dropped = {{"processing", 1}}},
+                     {.name = "KSTREAM-SINK-2", .kind = "sink", .topics = {regrouped}},
+                     {.name = "KSTREAM-SOURCE-3",
+                      .kind = "source",
+                      .children = {"KSTREAM-AGGREGATE-4"},
+                      .topics = {regrouped}},
+                     {.name = "KSTREAM-AGGREGATE-4",
+                      .kind = "processor",
+                      .children = {"KTABLE-SUPPRESS-5"},
+                      .stores = {"totals"}},
+                     {.name = "KTABLE-SUPPRESS-5",
+                      .kind = "processor",
+                      .stores = {"KTABLE-SUPPRESS-STATE-STORE-6"}}};
+  task().inputs[0].partition.topic = regrouped;
+  task().times[0].name = "KSTREAM-AGGREGATE-4";
+  EXPECT_THAT(
+      findings(),
+      ElementsAre("windowHeld: A window of store totals in task 0_3 of shop is held open by the "
+                  "regrouped input orders.",
+                  EndsWith("1 of them at an operator on input orders with reason processing.")));
+  EXPECT_THAT(application_findings(status_, kNow).at(0).advice, Not(HasSubstr("producers")));
+  task().times[0].name = "KTABLE-SUPPRESS-5";
+  EXPECT_THAT(findings().front(), HasSubstr("A window of an operator after store totals in"));
+  task().inputs[0].lag_records = 5;
+  EXPECT_THAT(text(), EndsWith("5 records behind in the regrouped input orders."));
+  app().warnings = {"operator 'KSTREAM-AGGREGATE-4': it is wrong"};
+  EXPECT_THAT(findings().back(), EndsWith("In application shop, store totals: it is wrong."));
+}
+
 TEST_F(ApplicationReport, HidesTheMessageOfARecordedFailureButNotItsPlace) {
   status_.failure = internal::RunFailure{kNoon, orders(3), Offset(77), "bad card 4111"};
   status_.error = status_.failure->message;

@@ -1,5 +1,6 @@
 #include "apps/lib/report/application_findings.h"
 
+#include "apps/lib/report/application_names.h"
 #include "apps/lib/report/application_sessions.h"
 #include "apps/lib/report/application_time.h"
 #include "apps/lib/report/application_topology.h"
@@ -114,8 +115,8 @@ void find_waiting_tasks(const ApplicationStatus& status, Timestamp now,
     return;
   }
   const TaskSnapshot& task = *std::ranges::max(waiting, {}, &TaskSnapshot::waiting_ms);
-  const std::string cause =
-      task.outage.empty() ? task_time_text(task, now) : "A serde fails: " + task.outage + ".";
+  const std::string cause = task.outage.empty() ? task_time_text(status.graph(), task, now)
+                                                : "A serde fails: " + task.outage + ".";
   findings.push_back({Severity::kWarning,
                       "taskWaiting",
                       fmt::format("Task {} of {} is not making progress. {}{}", task.id, status.id,
@@ -139,12 +140,15 @@ bool is_input_idle(const ApplicationStatus& status, const TaskSnapshot& task,
   });
 }
 
-const char* held_window_step(std::string_view reason) {
-  if (reason == "upstream") {
+const char* held_window_step(const AppSnapshot& app, const WindowReason& why) {
+  if (why.reason == "upstream") {
     return "";  // the text of the window has it
   }
-  return reason == "filtered" ? " Check why the operators before it let no newer record pass."
-                              : " Check the producers of that partition.";
+  if (why.held_by && is_repartition(app, *why.held_by)) {
+    return " This task gets only some of the keys, and none of them has a newer record.";
+  }
+  return why.reason == "filtered" ? " Check why the operators before it let no newer record pass."
+                                  : " Check the producers of that partition.";
 }
 
 Finding held_window_finding(const ApplicationStatus& status, const AppSnapshot& app,
@@ -156,9 +160,10 @@ Finding held_window_finding(const ApplicationStatus& status, const AppSnapshot& 
   return {
       is_idle ? Severity::kNotice : Severity::kWarning,
       "windowHeld",
-      fmt::format("A window of operator {} in task {} of {} is held open{}.", time.name, task.id,
-                  application, why.held_by ? " by " + why.held_by->to_string() : ""),
-      window_text(app, task, time, now) + held_window_step(why.reason),
+      fmt::format("A window of {} in task {} of {} is held open{}.", operator_words(app, time.name),
+                  task.id, application,
+                  why.held_by ? " by " + partition_words(app, *why.held_by) : ""),
+      window_text(app, task, time, now) + held_window_step(app, why),
       {"time", application},
       "",
       why.reason == "filtered" || waited_ms < 0 ? std::nullopt : std::optional(now - waited_ms)};
@@ -222,9 +227,10 @@ void find_drops(const ApplicationStatus& status, std::vector<Finding>& findings)
     findings.push_back(
         {most.reason.starts_with("null_") ? Severity::kNotice : Severity::kWarning,
          "recordsDropped",
-         fmt::format("Application {} has dropped {} since it started, {} of them at operator {} "
+         fmt::format("Application {} has dropped {} since it started, {} of them at {} "
                      "with reason {}.",
-                     status.id, count_words(total, "record"), most.records, most.node, most.reason),
+                     status.id, count_words(total, "record"), most.records,
+                     operator_words(status.graph(), most.node), most.reason),
          drop_advice(most.reason),
          {"topology", status.id}});
   }
@@ -240,7 +246,8 @@ void find_topology_warnings(const ApplicationStatus& status, std::vector<Finding
     findings.push_back(
         {Severity::kWarning,
          "topologyWarning",
-         fmt::format("In application {}, {}.", status.id, warning),
+         fmt::format("In application {}, {}.", status.id,
+                     without_generated_names(*apps.front(), warning)),
          "Change the topology or its topics as the warning says, and start it again.",
          {"topology", status.id}});
   }

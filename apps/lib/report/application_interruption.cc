@@ -1,4 +1,5 @@
 #include "apps/lib/report/application_findings.h"
+#include "apps/lib/report/application_names.h"
 
 #include <fmt/core.h>
 
@@ -11,15 +12,15 @@ FindingTarget application_target(const ApplicationStatus& status) {
   return {status.is_sessions ? "sessions" : "topology", status.id};
 }
 
-std::string last_commit_words(const WaitingInput& waiting, Timestamp now) {
+std::string last_commit_words(const AppSnapshot& app, const WaitingInput& waiting, Timestamp now) {
   return fmt::format(
       "Its last commit reached offset {} of {}, where input has waited for {}, since {}.",
-      waiting.offset.value(), waiting.partition.to_string(), duration_words(now - waiting.since),
-      event_time_text(waiting.since));
+      waiting.offset.value(), partition_words(app, waiting.partition),
+      duration_words(now - waiting.since), event_time_text(waiting.since));
 }
 
 std::string commit_words(const ApplicationStatus& status, Timestamp now) {
-  return status.waiting ? last_commit_words(*status.waiting, now)
+  return status.waiting ? last_commit_words(status.graph(), *status.waiting, now)
                         : "No input is known to wait behind its last commit.";
 }
 
@@ -101,7 +102,7 @@ Finding stalled_application(const ApplicationStatus& status, const WaitingInput&
           "applicationStalled",
           fmt::format("Application {} does not commit, and {} cannot be asked why. {}", status.id,
                       waiting.instance.empty() ? "it" : "instance " + waiting.instance,
-                      last_commit_words(waiting, now)),
+                      last_commit_words(status.graph(), waiting, now)),
           "Check whether its process has ended, is paused, is blocked in a handler or is restoring "
           "its state. To ask it, run it with --http, and give this reader its --state-dir or "
           "--app-address.",

@@ -1,5 +1,6 @@
 #include "apps/lib/report/application_time.h"
 
+#include "apps/lib/report/application_names.h"
 #include "apps/lib/report/json_values.h"
 
 #include <fmt/core.h>
@@ -46,9 +47,9 @@ const InputSnapshot* awaited_input(const TaskSnapshot& task) {
   return found == task.inputs.end() ? nullptr : &*found;
 }
 
-std::string upstream_words(const TaskSnapshot& task, Timestamp now) {
+std::string upstream_words(const AppSnapshot& app, const TaskSnapshot& task, Timestamp now) {
   const TaskWait& wait = *task.wait;
-  std::string text = fmt::format("Waits for {}, which has {}", wait.partition.to_string(),
+  std::string text = fmt::format("Waits for {}, which has {}", partition_words(app, wait.partition),
                                  count_words(wait.unread_offsets, "unread offset"));
   text += wait.time < 0 ? "." : fmt::format(" and is at {}.", clock_words(wait.time, now));
   return is_stalled(task)
@@ -57,14 +58,14 @@ std::string upstream_words(const TaskSnapshot& task, Timestamp now) {
              : text;
 }
 
-std::string awaited_words(const InputSnapshot& input) {
+std::string awaited_words(const AppSnapshot& app, const InputSnapshot& input) {
   return fmt::format("Waits for a record of {}; see max.task.idle.ms.",
-                     input.partition.to_string());
+                     partition_words(app, input.partition));
 }
 
-std::string lagging_words(const InputSnapshot& input) {
+std::string lagging_words(const AppSnapshot& app, const InputSnapshot& input) {
   return fmt::format("The task is {} behind in {}.", count_words(input.lag_records, "record"),
-                     input.partition.to_string());
+                     partition_words(app, input.partition));
 }
 
 std::string reason_words(const AppSnapshot& app, const TaskSnapshot& task, std::string_view reason,
@@ -76,13 +77,13 @@ std::string reason_words(const AppSnapshot& app, const TaskSnapshot& task, std::
                                            duration_words(thread->silence_ms));
   }
   if (reason == "upstream") {
-    return upstream_words(task, now);
+    return upstream_words(app, task, now);
   }
   if (reason == "empty_input") {
-    return awaited_words(*awaited_input(task));
+    return awaited_words(app, *awaited_input(task));
   }
   if (reason == "catching_up") {
-    return lagging_words(*most_lagging_input(task));
+    return lagging_words(app, *most_lagging_input(task));
   }
   if (reason == "filtered") {
     return fmt::format("The task is at {}, but its newer records have not reached this operator.",
@@ -158,7 +159,7 @@ Json task_time_row_json(const TimeRow& row, Timestamp now) {
           {"idleMs", wide_if_known(task.idle_ms)},
           {"advancedBy", record_place_json(task.advanced_by)},
           {"waitsFor", wait},
-          {"text", task_time_text(task, now)}};
+          {"text", task_time_text(*row.app, task, now)}};
 }
 
 }  // namespace
@@ -222,22 +223,24 @@ std::string window_text(const AppSnapshot& app, const TaskSnapshot& task,
   const std::optional<RecordPlace>& record = task.advanced_by;
   if (record && !time.is_processing_time && record->timestamp > now + kFutureRecordAfterMs) {
     text += fmt::format(
-        " Offset {} of {} has a timestamp in the future, which makes other records late; see "
+        " {} of {} has a timestamp in the future, which makes other records late; see "
         "weir.timestamp.after.max.ms.",
-        record->offset.value(), record->partition.to_string());
+        is_repartition(app, record->partition) ? "A record"
+                                               : fmt::format("Offset {}", record->offset.value()),
+        partition_words(app, record->partition));
   }
   return text;
 }
 
-std::string task_time_text(const TaskSnapshot& task, Timestamp now) {
+std::string task_time_text(const AppSnapshot& app, const TaskSnapshot& task, Timestamp now) {
   if (task.wait.has_value()) {
-    return upstream_words(task, now);
+    return upstream_words(app, task, now);
   }
   if (const InputSnapshot* input = awaited_input(task)) {
-    return awaited_words(*input);
+    return awaited_words(app, *input);
   }
   if (const InputSnapshot* input = most_lagging_input(task)) {
-    return lagging_words(*input);
+    return lagging_words(app, *input);
   }
   return task.idle_ms >= kQuietAfterMs
              ? fmt::format("No input for {}.", duration_words(task.idle_ms))

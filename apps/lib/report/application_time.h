@@ -25,7 +25,7 @@ std::string window_text(const AppSnapshot& app, const TaskSnapshot& task,
 // Whether the task has waited for an upstream partition for 10 seconds without progress.
 bool is_stalled(const TaskSnapshot& task);
 // What a task is doing or waiting for, in a sentence.
-std::string task_time_text(const TaskSnapshot& task, Timestamp now);
+std::string task_time_text(const AppSnapshot& app, const TaskSnapshot& task, Timestamp now);
 
 struct TimeFilter {
   std::string operator_name = {};  // empty: all
