@@ -115,6 +115,16 @@ class ApplicationIncidents(IncidentCase):
         processor.kill()
         self.see_finding("applicationUnresponsive", "application zulu-lanes", "has ended")
 
+    def test_the_overview_shows_throughput_and_links_to_results(self):
+        self.weir("topic", "create", "readings")
+        self.produce("readings", reading("hall", "09:00"), reading("hall", "11:00"))
+        self.assertEqual(self.pipeline("temperatures", "rooms", self.here, "--until-end").wait(TIMEOUT), 0)
+        self.open(self.server)
+        self.see_rows("applications", ("Latest results", "Throughput"), [["hourly-maxima", "0/s"]])
+        self.click("hourly-maxima", "tbody")
+        self.until(lambda: [[cell.split("]")[-1] for cell in row] for row in self.rows("records", "Key", "Value")],
+                   [["hall@2026-03-01T09:00:00Z/2026-03-01T10:00:00Z", "20"]])
+
     def test_a_poison_record_a_held_window_and_a_dead_directory(self):
         self.weir("topic", "create", "readings", "--partitions", "2")
         self.produce("readings", reading("hall", "09:00"), {"key": "hall", "value": "poison"})
@@ -137,7 +147,8 @@ class ApplicationIncidents(IncidentCase):
         everywhere = [f"room-{number}" for number in range(8)]
         self.produce("readings", *(reading(room, "09:30") for room in everywhere), reading("hall", "11:00"))
         self.await_findings(self.from_api, lambda found: any(map(is_held_window, found)))
-        self.see_finding("windowHeld", "application rooms", "held open by rooms-", "Closes at 2026-03-01 10:05:00")
+        self.see_finding("windowHeld", "application rooms", "store hottest", "by the regrouped input readings",
+                         "Closes at 2026-03-01 10:05:00")
         self.produce("readings", *(reading(room, "11:00") for room in everywhere))
         for read in (self.from_api, self.from_status):
             self.await_findings(read, lambda found: not any(map(is_held_window, found)))

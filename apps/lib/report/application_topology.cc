@@ -1,7 +1,10 @@
 #include "apps/lib/report/application_topology.h"
 
+#include "apps/lib/report/application_names.h"
 #include "apps/lib/report/application_stores.h"
 #include "apps/lib/report/json_values.h"
+
+#include <weir/runtime/clock.h>
 
 #include <fmt/core.h>
 
@@ -9,6 +12,7 @@
 #include <cmath>
 #include <map>
 #include <numeric>
+#include <set>
 
 namespace weir::report {
 namespace {
@@ -273,6 +277,39 @@ Json bottleneck_json(const std::optional<Bottleneck>& found) {
           {"text", found->text}};
 }
 
+Json output_topics_json(const AppSnapshot& graph) {
+  std::set<std::string> topics;
+  for (const OperatorSnapshot& node : graph.operators) {
+    if (node.kind == "sink") {
+      topics.insert(node.topics.begin(), node.topics.end());
+    }
+  }
+  for (const std::string& topic : graph.repartition_topics) {
+    topics.erase(topic);
+  }
+  return array_of(topics, [](const std::string& topic) { return Json(topic); });
+}
+
+// Unlike counters, positions are also known for an application that cannot be asked.
+Json input_progress_json(const ApplicationStatus& status) {
+  std::int64_t offsets = -1;
+  std::int64_t partitions = 0;
+  for (const InputRow& row : input_rows(status)) {
+    if (row.input->position >= Offset(0) && !is_repartition(status.graph(), row.input->partition)) {
+      add_known(offsets, row.input->position.value());
+      ++partitions;
+    }
+  }
+  Timestamp sampled_at = kNoTimestamp;
+  for (const AppSnapshot* snapshot : status.snapshots()) {
+    sampled_at = std::max(sampled_at, snapshot->sampled_at);
+  }
+  return {
+      {"offsets", wide_if_known(offsets)},
+      {"partitions", partitions},
+      {"sampledAt", wide(status.is_live && sampled_at >= 0 ? sampled_at : system_clock().now())}};
+}
+
 }  // namespace
 
 std::vector<OperatorSnapshot> summed_operators(const ApplicationStatus& status) {
@@ -353,6 +390,8 @@ Json application_summary_json(const ApplicationStatus& status) {
           {"tasks",
            std::accumulate(graph.task_counts.begin(), graph.task_counts.end(), std::int64_t{0})},
           {"inputTopics", array_of(inputs, [](const std::string& topic) { return Json(topic); })},
+          {"outputTopics", output_topics_json(graph)},
+          {"progress", input_progress_json(status)},
           {"stores", array_of(graph.stores, [](const auto& store) { return Json(store.name); })},
           {"lanes", array_of(graph.lanes, [](const auto& lanes) { return Json(lanes.group); })},
           {"lag", wide_if_known(lag.records)},

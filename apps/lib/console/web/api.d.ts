@@ -117,7 +117,7 @@ declare namespace Api {
   interface App {
     application: string; kind: "pipeline" | "sessions"; state: string; running: boolean; error: string | null;
     live: boolean; instances: number; inputTopics: string[]; stores: string[]; lanes: string[]; lag: MaybeInt;
-    dropped: MaybeInt;
+    dropped: MaybeInt; outputTopics: string[]; progress: { offsets: MaybeInt; partitions: number; sampledAt: Int };
   }
   interface Apps { applications: App[]; errors: string[] }
   interface Coverage {

@@ -1,9 +1,11 @@
 // What needs attention now.
 
 import { h } from "../core/dom.js";
-import { count, dateTime, duration, plural } from "../core/format.js";
+import { count, dateTime, duration, plural, rate } from "../core/format.js";
+import { rateOf, ratePoints, track } from "../core/history.js";
 import { SLOWLY, poll, serverInfo } from "../core/resource.js";
 import { href } from "../core/router.js";
+import { sparkline } from "../widgets/chart.js";
 import { icon } from "../widgets/icons.js";
 import { commaList, link, partitionHref, topicLink } from "../widgets/links.js";
 import { loaded } from "../widgets/loaded.js";
@@ -86,8 +88,23 @@ function findingCards({ findings, sampledAt }) {
   ];
 }
 
+/**
+ * The sum jumps when partitions appear, as after a rebalance, so their number is part of the series' name.
+ * @param {Api.App} app
+ */
+function consumed({ application, live, progress }) {
+  return track(`app ${application} ${live} ${progress.partitions}`, progress.sampledAt, progress.offsets);
+}
+
+/** @param {string} topic */
+function resultsLink(topic) {
+  return link(href(["records", topic]), topic);
+}
+
 /** @param {Api.Apps} apps */
 function applications({ applications: rows, errors }) {
+  const samples = new Map(rows.map((app) => [app, consumed(app)]));
+  const speed = (/** @type {Api.App} */ app) => rateOf(samples.get(app) ?? []);
   return (rows.length > 0 || errors.length > 0) && card("Applications", null, banners("warning", errors), table({
     id: "applications", rows, key: (app) => app.application, pageSize: 10,
     columns: [
@@ -96,6 +113,12 @@ function applications({ applications: rows, errors }) {
       textColumn("State", (app) => app.state, stateBadge),
       textColumn("Kind", (app) => (app.kind === "sessions" ? "Session processor" : "Pipeline")),
       { title: "Input", cell: (app) => commaList(app.inputTopics, topicLink) },
+      { title: "Latest results", cell: (app) => commaList(app.outputTopics, resultsLink) },
+      {
+        title: "Throughput", kind: "number", help: "Input offsets per second, including transaction markers",
+        cell: (app) => rate(speed(app)), sort: speed,
+      },
+      { title: "Trend", cell: (app) => sparkline(ratePoints(samples.get(app) ?? [])) },
       integerColumn("Instances", (app) => app.instances),
       integerColumn("Lag", (app) => app.lag),
       integerColumn("Dropped", (app) => app.dropped),
