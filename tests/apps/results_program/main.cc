@@ -1,0 +1,84 @@
+// Jobs for the tests of typed results. The first argument names the job. Each writes to "out".
+#include <weir/main.h>
+#include <weir/state/json_serde.h>
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace results_program {
+
+using Text = std::string;
+
+struct Sale {
+  Text shop;
+  std::int64_t cents = 0;
+  std::chrono::sys_seconds at;
+};
+WEIR_JSON(Sale, shop, cents, at)
+
+struct Total {
+  std::int64_t cents = 0;
+  Text key;  // named like a column
+};
+WEIR_JSON(Total, cents, key)
+
+namespace {
+
+void add_days(const weir::Stream<Text, Sale>& sales, const Text& zone) {
+  sales.group_by(&Sale::shop)
+      .windowed_by(weir::TimeWindows::calendar(weir::CalendarUnit::kDay, zone, weir::kNoGrace))
+      .emit(weir::Emit::kOnClose)
+      .aggregate(
+          weir::WindowStore<Text, Total>{"days"}, [] { return Total(); },
+          [](const Sale& sale, const Total& total) {
+            return Total{total.cents + sale.cents, sale.shop};
+          })
+      .to_stream()
+      .to(weir::Topic<weir::Windowed<Text>, Total>{"out"});
+}
+
+void add_hours(const weir::Stream<Text, Sale>& sales) {
+  sales.group_by(weir::AllKeys())
+      .windowed_by(weir::TimeWindows::tumbling(std::chrono::hours(1), weir::kNoGrace))
+      .emit(weir::Emit::kOnClose)
+      .count(weir::WindowStore<std::int32_t, std::int64_t>{"hours"})
+      .to_stream()
+      .to(weir::Topic<weir::Windowed<std::int32_t>, std::int64_t>{"out"});
+}
+
+void add_visits(const weir::Stream<Text, Sale>& sales) {
+  sales.group_by(&Sale::shop)
+      .windowed_by(weir::SessionWindows::with_gap(std::chrono::minutes(30), weir::kNoGrace))
+      .count(weir::SessionStore<Text, std::int64_t>{"visits"})
+      .to_stream()
+      .to(weir::Topic<weir::SessionWindowed<Text>, std::optional<std::int64_t>>{"out"});
+}
+
+void add_copies(const weir::Stream<Text, Sale>& sales) {
+  using Pair = std::pair<Text, std::int64_t>;
+  sales.to(weir::Topic<Text, Sale>{"copy"});
+  sales.select_key([](const Sale& sale) { return Pair(sale.shop, sale.cents); })
+      .map_values([](const Sale& sale) { return static_cast<double>(sale.cents) / 4; })
+      .to(weir::Topic<Pair, double>{"out"});
+}
+
+}  // namespace
+}  // namespace results_program
+
+int main(int argc, char** argv) {
+  namespace jobs = results_program;
+  weir::StreamBuilder builder;
+  const auto sales = builder.from(weir::Topic<jobs::Text, jobs::Sale>{"in"}, &jobs::Sale::at);
+  const std::string job = argv[1];
+  if (job == "hours") {
+    jobs::add_hours(sales);
+  } else if (job == "visits") {
+    jobs::add_visits(sales);
+  } else if (job == "copies") {
+    jobs::add_copies(sales);
+  } else {
+    jobs::add_days(sales, job);  // the name of a time zone
+  }
+  return weir::run_main(argc - 1, argv + 1, std::move(builder).build(), {.application_id = "job"});
+}
