@@ -39,9 +39,20 @@ std::chrono::nanoseconds take_second_fraction(std::string& text, std::string& pa
   return fraction;
 }
 
+// %Z would skip the offset of "GMT+0100" together with the name.
+bool has_offset_in_zone_name(std::string_view text) {
+  return std::ranges::any_of(std::array{"GMT+", "GMT-", "UTC+", "UTC-"}, [text](const char* name) {
+    const std::size_t at = text.find(name);
+    return at != std::string_view::npos && text.find_first_of("123456789", at) < text.find(' ', at);
+  });
+}
+
 }  // namespace
 
 std::optional<Iso8601Time> read_time_pattern(std::string text, std::string pattern) {
+  if (pattern.find("%Z") != std::string::npos && has_offset_in_zone_name(text)) {
+    return std::nullopt;
+  }
   const std::chrono::nanoseconds fraction = take_second_fraction(text, pattern);
   std::tm parts{};
   parts.tm_year = 70;

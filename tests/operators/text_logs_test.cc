@@ -96,6 +96,8 @@ TEST(ParseTime, PrefersTheOffsetOfTheText) {
   EXPECT_EQ(millis("10/Oct/2000:13:55:36 -0700", kApache), 971'211'336'000);
   EXPECT_EQ(millis("10/Oct/2000:13:55:36.2509 -07:00", kApache, "Asia/Tokyo"), 971'211'336'250);
   EXPECT_EQ(millis("2000-10-10 20:55:36,5 GMT", "%F %T,%f %Z", "Asia/Tokyo"), 971'211'336'500);
+  EXPECT_FALSE(parse_time("2000-10-10 21:55 GMT+0100", "%F %R %Z", "UTC").ok());
+  EXPECT_EQ(millis("2000-10-10 21:55 GMT+0100", "%F %R GMT%z"), 971'211'300'000);
   EXPECT_EQ(parse_time<std::chrono::nanoseconds>("1970-01-01 00:00:01.000000002", "%F %T", "UTC")
                 ->time_since_epoch()
                 .count(),
