@@ -9,6 +9,7 @@
 #include <weir/operators/topology.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <vector>
 
@@ -41,6 +42,14 @@ std::vector<NodeId> nodes_that_feed(const Plan& plan, const PlanNode& node) {
   return feeders;
 }
 
+// It can give a record any window, as the last step of top_per_window() does.
+bool may_change_keys(const PlanNode& node) {
+  const auto is_named = [&](std::string_view prefix) { return node.name.starts_with(prefix); };
+  return node.is_keyed_function || node.order_use == OrderUse::kProcessor ||
+         std::ranges::any_of(std::array{"KSTREAM-MAP-", "KSTREAM-FLATMAP-", "KSTREAM-KEY-SELECT-"},
+                             is_named);
+}
+
 OutputType::Windows windows_before(const Plan& plan, const PlanNode& sink) {
   std::vector<OutputType::Windows> found;
   std::set<NodeId> seen;
@@ -56,8 +65,8 @@ OutputType::Windows windows_before(const Plan& plan, const PlanNode& sink) {
       continue;
     }
     const std::vector<NodeId> feeders = nodes_that_feed(plan, node);
-    if (feeders.empty() && has_time_windows(node)) {
-      return {};  // another program has chosen them
+    if (may_change_keys(node) || (feeders.empty() && has_time_windows(node))) {
+      return {};  // a function or another program has chosen them
     }
     pending.insert(pending.end(), feeders.begin(), feeders.end());
   }

@@ -74,6 +74,10 @@ class PrintedCsv(ResultsCase):
                          [header, ["a", SALES[0][2], SALES[1][2], "2"], ["b", SALES[2][2], SALES[2][2], "1"]])
         self.assertEqual(self.table("hours", []), [header])
 
+    def test_a_window_that_a_function_chose_has_no_end(self):
+        sales = [(shop, 1, "2026-03-02T08:10:00Z") for shop in "aab"]
+        self.assertEqual(self.table("busiest", sales)[1:], [["a", "2026-03-02T00:00:00Z", "", "2"]])
+
     def test_text_stays_text(self):
         cells = {"=1+1": "'=1+1", "@x": "'@x", 'a,"b"\nc': 'a,"b"\nc', "Zürich": "Zürich"}
         rows = self.table("UTC", [(shop, -5, SALES[0][2]) for shop in cells])[1:]

@@ -47,6 +47,16 @@ void add_hours(const weir::Stream<Text, Sale>& sales) {
       .to(weir::Topic<weir::Windowed<std::int32_t>, std::int64_t>{"out"});
 }
 
+void add_busiest(const weir::Stream<Text, Sale>& sales) {
+  sales.group_by(&Sale::shop)
+      .windowed_by(weir::TimeWindows::tumbling(std::chrono::hours(24), weir::kNoGrace))
+      .emit(weir::Emit::kOnClose, weir::ResultTime::kWindowEnd)
+      .count({"days"})
+      .top_per_window("busiest", weir::Top::highest(1), [](std::int64_t count) { return count; })
+      .map_values([](const weir::Ranked<std::int64_t>& best) { return best.value; })
+      .to(weir::Topic<weir::Windowed<Text>, std::int64_t>{"out"});
+}
+
 void add_visits(const weir::Stream<Text, Sale>& sales) {
   sales.group_by(&Sale::shop)
       .windowed_by(weir::SessionWindows::with_gap(std::chrono::minutes(30), weir::kNoGrace))
@@ -73,6 +83,8 @@ int main(int argc, char** argv) {
   const std::string job = argv[1];
   if (job == "hours") {
     jobs::add_hours(sales);
+  } else if (job == "busiest") {
+    jobs::add_busiest(sales);
   } else if (job == "visits") {
     jobs::add_visits(sales);
   } else if (job == "copies") {
