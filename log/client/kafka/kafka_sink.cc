@@ -218,8 +218,10 @@ Result<SinkTopic> KafkaSink::open_at(std::vector<Topic>::iterator found, const T
     found->handle.reset();  // the topic may have been deleted and created again
   } else if (topics_.size() < kSinkTopicsMax) {
     const auto partitions = static_cast<std::size_t>(info.description.partitions);
+    const bool was_open = std::ranges::count(topics_, name, &Topic::name) > 0;
     found =
         topics_.insert(found, Topic{name, RecordLimits(info), std::vector(partitions, kNoOffset)});
+    found->awaits_partitions = was_open;
   } else {
     return Error(Errc::kInvalidArgument,
                  fmt::format("cannot open topic {}: a sink can write to at most {} topics", name,
