@@ -27,17 +27,18 @@ class StoredRowStates final : public RowStates {
     });
   }
 
+  bool has(ByteView row_key) override { return !find(row_key).is_null(); }
+
   ByteView get(ByteView row_key) override {
-    const Result<Store::Entry*> entry = store_.find_or_load(row_key, Store::hash(row_key));
-    check(entry.status());
-    if (Store::value(**entry).is_null()) [[unlikely]] {
+    const NullableBytes states = find(row_key);
+    if (states.is_null()) [[unlikely]] {
       task_.fail(Error(Errc::kCorrupt,
                        fmt::format("store '{}' lacks the state of a row, so its columns would be "
                                    "wrong; reset the application",
                                    store_.options().name)));
       throw_returned(task_.status().error());
     }
-    return Store::value(**entry).view();
+    return states.view();
   }
 
   void put(ByteView row_key, NullableBytes states, Timestamp timestamp) override {
@@ -52,6 +53,12 @@ class StoredRowStates final : public RowStates {
 
  private:
   using Store = state::KeyValueStore;
+
+  NullableBytes find(ByteView row_key) {
+    const Result<Store::Entry*> entry = store_.find_or_load(row_key, Store::hash(row_key));
+    check(entry.status());
+    return Store::value(**entry);
+  }
 
   Status write(ByteView row_key, NullableBytes states, Timestamp timestamp) {
     bounds_.make_room();  // one record may add many rows

@@ -61,8 +61,10 @@ class SessionAggregator final : public WindowAggregator {
     check(store_.find_sessions(
         key, {.from = std::max(time - gap, kept_from), .includes_expired = true}, time + gap,
         [this](const state::TimedRow& row) {
-          neighbors_.push_back(
-              {row.start, row.time, checked(store_.find_or_load(row.key, row.start, row.time))});
+          Entry* const entry = checked(store_.find_or_load(row.key, row.start, row.time));
+          if (!has_lost_states(state::KeyValueStore::key(*entry), row.time)) {
+            neighbors_.push_back({row.start, row.time, entry});
+          }
           return true;
         }));
   }

@@ -63,9 +63,10 @@ class SlidingAggregator final : public WindowAggregator {
     check(store_.fetch(key, starts, [this, time](const state::TimedRow& row) {
       if (row.time > time) {
         has_right_window_ = true;
-      } else {
-        nearby_.push_back({row.time, row.timestamp, std::string(row.value),
-                           std::string(states_of(store_.row_key(row.key, row.time)))});
+      } else if (const ByteView row_key = store_.row_key(row.key, row.time);
+                 !has_lost_states(row_key, row.time)) {
+        nearby_.push_back(
+            {row.time, row.timestamp, std::string(row.value), std::string(states_of(row_key))});
       }
       return row.time >= time - shape().size_ms;
     }));

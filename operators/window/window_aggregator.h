@@ -86,6 +86,11 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   ByteView states_of(ByteView row_key) {
     return states_ == nullptr ? ByteView() : states_->get(row_key);
   }
+  // The two stores delete expired rows separately, and a longer grace period can reach one that is
+  // half deleted.
+  bool has_lost_states(ByteView row_key, Timestamp position) {
+    return states_ != nullptr && position < open_from_ && !states_->has(row_key);
+  }
   // Sets the states of the aggregate that is next passed to add(), merge(), update() or write().
   // The first two leave those of their result.
   void use_states(ByteView states) { input_.types.states = states; }

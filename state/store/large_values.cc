@@ -33,8 +33,9 @@ bool is_due_for_warning(std::uint64_t appends) {
 void note_large_write(const StoreOptions& store, const KeyValueStore::Entry& entry,
                       std::size_t new_size, std::uint64_t& appends) {
   const std::size_t size = KeyValueStore::value(entry).size();
-  // The states of quantiles grow too, but have a bound.
-  if (new_size > size && new_size - size < size / 8 && !store.name.ends_with("-columns") &&
+  // The states of quantiles and the index of a top-N grow too, but have bounds.
+  const bool is_bounded = store.name.ends_with("-columns") || store.key_layout.starts_with("top<");
+  if (new_size > size && new_size - size < size / 8 && !is_bounded &&
       is_due_for_warning(++appends)) {
     WEIR_WARN(
         "a value keeps growing, and each update rewrites all of it; {} store={} key={} bytes={}",

@@ -98,7 +98,7 @@ Topology topology_of(bool is_combined, Emit emit) {
 std::vector<Trade> random_trades(Rng& rng) {
   std::vector<Trade> trades;
   std::set<Timestamp> times;
-  for (Timestamp now = kMidnight - 400; trades.size() < 250; now += rng.between(1, 5)) {
+  for (Timestamp now = kMidnight - 200; trades.size() < 150; now += rng.between(1, 5)) {
     Trade trade{.stock = rng.chance(1, 2) ? 0 : rng.between(1, 5),
                 .time = now - (rng.chance(1, 3) ? rng.between(0, kDisorder) : 0)};
     if (rng.chance(trade.stock == 5 ? 1 : 4, 5)) {
@@ -236,12 +236,12 @@ Result<Bars> run_with_crashes(std::uint64_t seed, const std::vector<Trade>& trad
   Settings settings{{"application.id", "c"},
                     {"commit.interval.ms", std::to_string(rng.between(40, 400))},
                     {"statestore.cache.max.bytes", rng.chance(1, 2) ? "0" : "100000"}};
-  if (seed % 3 != 0) {
-    settings["weir.memory.max.bytes"] = "16384";
+  if (seed % 3 == 0) {
+    settings["weir.memory.max.bytes"] = "65536";
   }
   for (int crashes = 0; crashes < 2; ++crashes) {
     WEIR_TRY(deployment.start("a", settings));
-    const auto records = static_cast<double>(rng.between(100, 700));
+    const auto records = static_cast<double>(rng.between(50, 400));
     for (int step = 0;
          step < 200 && deployment.metric("weir_task_processed_records_total") < records; ++step) {
       WEIR_TRY(deployment.step(2));

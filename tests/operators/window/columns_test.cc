@@ -78,6 +78,17 @@ TEST(Columns, RefuseToChangeAValueAndNameItsKey) {
               HasSubstr("key 42: column 1 (mean) got nan"));
 }
 
+TEST(Columns, CheckDurationsAndFloatsToo) {
+  std::chrono::duration<std::int32_t, std::milli> total{};
+  internal::set_column(total, std::chrono::seconds(2'000'000), "");
+  EXPECT_EQ(total.count(), 2'000'000'000);
+  EXPECT_ANY_THROW(internal::add_to_column(total, total, ""));
+  EXPECT_ANY_THROW(internal::set_column(total, std::chrono::seconds(3'000'000), ""));
+  float small = 0;
+  EXPECT_ANY_THROW(internal::set_column(small, 1e39, ""));
+}
+
+static_assert(internal::Rounds<double, std::int64_t> && !internal::Rounds<double, std::int32_t>);
 static_assert(internal::NarrowingColumn<decltype(&Row::whole), decltype(&itself), double>);
 static_assert(internal::Narrows<std::int32_t, std::int64_t>);
 static_assert(!internal::Narrows<std::int64_t, std::size_t>);

@@ -116,19 +116,19 @@ class Columns {
   ///@{
   /// Adds the value of the record with the lowest or the highest timestamp. Of records with equal
   /// timestamps, the one that arrives first is the earlier.
-  template <class T, internal::Projection<V> F>
-  [[nodiscard]] Columns earliest(T Row::* member, F value_of) const {
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns earliest(T Owner::* member, F value_of) const {
     return add_by_time("earliest", Statistic::kEarliest, member, std::move(value_of));
   }
-  template <class T, internal::Projection<V> F>
-  [[nodiscard]] Columns latest(T Row::* member, F value_of) const {
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns latest(T Owner::* member, F value_of) const {
     return add_by_time("latest", Statistic::kLatest, member, std::move(value_of));
   }
   ///@}
 
   /// Adds the arithmetic mean. The member is a `double`.
-  template <class T, internal::Projection<V> F>
-  [[nodiscard]] Columns mean(T Row::* member, F value_of) const {
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns mean(T Owner::* member, F value_of) const {
     static_assert(require_optional<T, F>());
     Columns added = *this;
     added.add_statistic({Statistic::kMean, 0, added.list_.summary.add("mean")}, member,
@@ -137,8 +137,8 @@ class Columns {
   }
   /// Adds the mean in which each value counts `weight_of` times. The member is a
   /// `std::optional<double>`, which is empty while the weights add up to zero.
-  template <class T, internal::Projection<V> F, internal::Projection<V> W>
-  [[nodiscard]] Columns mean(T Row::* member, F value_of, W weight_of) const {
+  template <class T, class Owner, internal::Projection<V> F, internal::Projection<V> W>
+  [[nodiscard]] Columns mean(T Owner::* member, F value_of, W weight_of) const {
     static_assert(internal::kIsOptional<T>,
                   "the weights can add up to zero: make the member a std::optional<double>");
     Columns added = *this;
@@ -148,8 +148,8 @@ class Columns {
   }
   /// Adds the sample standard deviation. The member is a `std::optional<double>`, which is empty
   /// until there are two values.
-  template <class T, internal::Projection<V> F>
-  [[nodiscard]] Columns stddev(T Row::* member, F value_of) const {
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns stddev(T Owner::* member, F value_of) const {
     static_assert(internal::kIsOptional<T>,
                   "one value has no standard deviation: make the member a std::optional<double>");
     Columns added = *this;
@@ -159,8 +159,8 @@ class Columns {
   }
   /// Adds the least value that is not below `fraction` of all values, such as 0.95, with a relative
   /// error under 1%. The member is a `double`.
-  template <class T, internal::Projection<V> F>
-  [[nodiscard]] Columns quantile(T Row::* member, F value_of, double fraction) const {
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns quantile(T Owner::* member, F value_of, double fraction) const {
     static_assert(require_optional<T, F>());
     Columns added = *this;
     added.add_statistic(
@@ -235,11 +235,13 @@ class Columns {
     return added;
   }
 
-  template <class T, class F>
-  Columns add_by_time(std::string_view name, Statistic statistic, T Row::* member,
+  template <class T, class Owner, class F>
+  Columns add_by_time(std::string_view name, Statistic statistic, T Owner::* member,
                       F value_of) const {
     static_assert(require_optional<T, F>());
-    static_assert(!internal::NarrowingColumn<T Row::*, F, V>,
+    using Value = internal::PlainOf<internal::Projected<F, V>>;
+    static_assert(!internal::Narrows<internal::PlainOf<T>, Value> &&
+                      !internal::Rounds<internal::PlainOf<T>, Value>,
                   "the member cannot hold every value: give it the type of the values");
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
@@ -257,8 +259,8 @@ class Columns {
     return added;
   }
 
-  template <class T, class F, class W>
-  void add_statistic(internal::StateColumn column, T Row::* member, F value_of, W weight_of) {
+  template <class T, class Owner, class F, class W>
+  void add_statistic(internal::StateColumn column, T Owner::* member, F value_of, W weight_of) {
     static_assert(std::is_floating_point_v<internal::PlainOf<T>>,
                   "the result can have a fraction: make the member a double");
     static_assert(std::is_constructible_v<double, internal::PlainOf<internal::Projected<F, V>>> &&

@@ -2,7 +2,9 @@
 
 #include <weir/operators/internal/projection.h>
 
+#include <chrono>
 #include <cmath>
+#include <cstdint>
 #include <limits>
 #include <optional>
 #include <string>
@@ -32,6 +34,15 @@ template <class To, class From>
 concept Narrows = WholeNumber<To> && (std::is_floating_point_v<From> ||
                                       (std::is_integral_v<From> && sizeof(From) > sizeof(To)));
 
+template <class To, class From>
+concept Rounds = std::is_floating_point_v<To> && std::is_arithmetic_v<From> &&
+                 (std::numeric_limits<From>::digits > std::numeric_limits<To>::digits);
+
+template <class T>
+inline constexpr bool kIsWholeDuration = false;
+template <WholeNumber Rep, class Period>
+inline constexpr bool kIsWholeDuration<std::chrono::duration<Rep, Period>> = true;
+
 template <class Member, class F, class V>
 concept NarrowingColumn =
     Narrows<PlainOf<typename MemberOf<Member>::Type>, PlainOf<Projected<F, V>>>;
@@ -57,7 +68,9 @@ auto& present(T& value) {
 
 template <class To, class From>
 bool fits(From value) {
-  if constexpr (std::is_floating_point_v<From>) {
+  if constexpr (!WholeNumber<To>) {
+    return !std::isinf(static_cast<To>(value)) || std::isinf(value);
+  } else if constexpr (std::is_floating_point_v<From>) {
     const From limit = std::ldexp(From{1}, std::numeric_limits<To>::digits);
     return value >= (std::is_signed_v<To> ? -limit : 0) && value < limit &&
            std::trunc(value) == value;
@@ -77,12 +90,15 @@ void set_column(To& member, const From& value, [[maybe_unused]] const std::strin
       member = To();
     }
   } else if constexpr (std::is_arithmetic_v<PlainOf<To>> && std::is_arithmetic_v<From>) {
-    if constexpr (WholeNumber<PlainOf<To>>) {
-      if (!fits<PlainOf<To>>(value)) [[unlikely]] {
-        throw_column_narrowing(column, static_cast<long double>(value));
-      }
+    if (!fits<PlainOf<To>>(value)) [[unlikely]] {
+      throw_column_narrowing(column, static_cast<long double>(value));
     }
     member = static_cast<PlainOf<To>>(value);
+  } else if constexpr (kIsWholeDuration<PlainOf<To>> && kIsWholeDuration<From>) {
+    const std::chrono::duration<std::int64_t, typename PlainOf<To>::period> wide = value;
+    typename PlainOf<To>::rep ticks = 0;
+    set_column(ticks, wide.count(), column);
+    member = PlainOf<To>(ticks);
   } else {
     member = value;
   }
@@ -94,6 +110,10 @@ void add_to_column(T& total, const T& value, [[maybe_unused]] const std::string&
     if (__builtin_add_overflow(total, value, &total)) [[unlikely]] {
       throw_column_overflow(column);
     }
+  } else if constexpr (kIsWholeDuration<T>) {
+    typename T::rep ticks = total.count();
+    add_to_column(ticks, value.count(), column);
+    total = T(ticks);
   } else if constexpr (std::is_floating_point_v<T>) {
     const bool was_finite = std::isfinite(total) && std::isfinite(value);
     total += value;

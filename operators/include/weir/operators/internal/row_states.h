@@ -17,6 +17,7 @@ inline constexpr std::string_view kRowStatesSuffix = "-columns";
 class RowStates {
  public:
   virtual ~RowStates() = default;
+  virtual bool has(ByteView row_key) = 0;
   // `row_key` is the key of a row that has a value. The result is valid until its next put().
   virtual ByteView get(ByteView row_key) = 0;
   virtual void put(ByteView row_key, NullableBytes states, Timestamp timestamp) = 0;
