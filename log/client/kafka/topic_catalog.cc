@@ -155,8 +155,9 @@ Result<TopicInfo> TopicCatalog::find(const std::string& name) {
   } else if (!loaded.ok() && is_retriable(loaded.error().code()) && !must_be_current) {
     const MutexLock lock(mutex_);
     if (const auto found = cache_.find(name); found != cache_.end()) {
-      found->second.fresh = Deadline(5 * kTopicCacheAge);
-      found->second.is_outdated = true;
+      // The first failure may be only the takeover of a shared directory.
+      const bool has_failed_before = std::exchange(found->second.is_outdated, true);
+      found->second.fresh = Deadline((has_failed_before ? 5 : 1) * kTopicCacheAge);
       return found->second.info;
     }
   }
