@@ -10,6 +10,9 @@ namespace {
 
 // Above this share of unused capacity a copy is cheaper than the memory it keeps.
 constexpr std::size_t kWasteMax = 4;
+// The entry of a tiny batch takes more memory than its bytes. Without this bound, the caches of
+// quiet partitions would grow for hours, to several times what they count.
+constexpr std::size_t kTailBatchesMax = 512;
 
 }  // namespace
 
@@ -40,7 +43,7 @@ void TailCache::push_slice(SharedSlice batch, const BatchHeader& header) {
   const std::size_t capacity = batch.owner.capacity();
   bytes_ += capacity;
   entries_->push_back({std::move(batch), header, capacity});
-  while (bytes_ > bytes_max_ && !entries_->empty()) {
+  while ((bytes_ > bytes_max_ && !entries_->empty()) || entries_->size() > kTailBatchesMax) {
     WEIR_ASSERT(bytes_ >= entries_->front().counted);
     bytes_ -= entries_->front().counted;
     entries_->pop_front();

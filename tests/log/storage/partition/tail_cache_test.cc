@@ -44,6 +44,17 @@ TEST_F(TailCacheTest, StopsAtTheLimitAndTheSize) {
   EXPECT_EQ(out.size(), 2U);
 }
 
+TEST_F(TailCacheTest, KeepsALimitedNumberOfBatches) {
+  TailCache cache(SIZE_MAX);
+  for (int i = 0; i < 513; ++i) {
+    push(cache, 1);
+  }
+  std::vector<FetchedBatch> out;
+  EXPECT_FALSE(cache.collect(Offset(10), next_, SIZE_MAX, out));
+  ASSERT_TRUE(cache.collect(Offset(11), next_, SIZE_MAX, out));
+  EXPECT_EQ(out.size(), 512U);
+}
+
 TEST_F(TailCacheTest, DropsTheOldestBeyondItsBound) {
   TailCache cache(16U << 10U);
   for (int i = 0; i < 20; ++i) {
