@@ -18,6 +18,7 @@ from workloads import Workload
 
 SAMPLE_SECONDS = 10
 STALLED_SAMPLES = 4
+START_SECONDS = 22  # a new instance counts as stalled after 20, and looks every second
 SEND_SECONDS_MAX = 15  # without faults
 MESSAGE = re.compile(r"^(?:DEBUG|INFO |WARN |ERROR|EVENT) (\d{4}\S+)")
 
@@ -34,6 +35,7 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
             stalled = len(samples) >= STALLED_SAMPLES and set.intersection(*samples[-STALLED_SAMPLES:])
             if (
                 stalled
+                and all(time.monotonic() - one.started_at > START_SECONDS for one in workload.instances if one.process)
                 and deployment.servers.run("status", *workload.status_options()).returncode == 0
                 and stalled & {(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets()}
             ):

@@ -25,6 +25,7 @@ class Service:
         self.name, self.command, self.folder = name, command, folder
         self.process: subprocess.Popen[bytes] | None = None
         self.starts = 0
+        self.started_at = 0.0
         self.log_start = 0
 
     @property
@@ -33,6 +34,7 @@ class Service:
 
     def start(self) -> None:
         self.starts += 1
+        self.started_at = time.monotonic()
         with open(f"{self.name}.log", "ab") as output:
             self.log_start = output.tell()
             self.process = subprocess.Popen(
