@@ -17,6 +17,9 @@ constexpr int kFenceAttempts = 3;
 // A processor with a state directory uses its transactional id as its client id. The client id of
 // lanes is "<application id>/<process id>/lanes", optionally followed by "@<server>".
 std::string DepartedProducers::transactional_id_of(const GroupMemberDescription& member) const {
+  if (member.host == "/in-process") {  // the holder of a shared directory
+    return member_id_prefix(options_.group) + member.member_id;
+  }
   const std::string client = member.client_id.substr(0, member.client_id.find('@'));
   if (member.client_id.starts_with(process_id_prefix(options_.group))) {
     return member.client_id;
