@@ -12,6 +12,7 @@ from service import Service, note
 from workloads import WORKLOADS
 
 PROGRESS_SECONDS_MAX = 120
+EXIT_UNAVAILABLE = 4
 
 
 class Deployment:
@@ -103,7 +104,15 @@ class Deployment:
         self.on_crash(service)
         # A program exits if it cannot open the log. Until then, session_program handles no signal.
         is_opening = service.name.startswith("sessions") and "serving" not in service.output()
-        met_outage = self.plan.has_faults() and (is_opening or "cannot connect to Kafka" in service.last_words())
+        could_not_start = (
+            service.name.startswith("pipeline")
+            and code == EXIT_UNAVAILABLE
+            and "stopped with an error" not in service.output()
+            and service.process is not None  # it was not being stopped
+        )
+        met_outage = self.plan.has_faults() and (
+            is_opening or could_not_start or "cannot connect to Kafka" in service.last_words()
+        )
         if not ((is_opening and code == -signal.SIGTERM) or (met_outage and code > 0)):
             self.fail("exit", service.name, f"exit code {code}: {service.last_words()}")
 

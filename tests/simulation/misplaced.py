@@ -22,7 +22,7 @@ def misplaced_keys(servers: Servers, topic: str) -> set[str]:
     if not steps:
         return set()
     text = servers.weir("-o", "json", "consume", topic, "--isolation-level", "read_uncommitted")
-    records = [json.loads(line) for line in text.splitlines()]
+    records = [json.loads(line) for line in text.split("\n")[:-1]]  # a value can contain U+0085
     by_step = [
         [
             record["key"]

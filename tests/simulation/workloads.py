@@ -19,6 +19,8 @@ from servers import BIN, Servers
 from service import Service
 from session_fleet import Event, expected_replies, violations
 
+TAKEOVER_SECONDS = 4
+
 
 class Workload:
     """By default, the input numbers the records of each key."""
@@ -160,6 +162,8 @@ class Pipeline(Workload):
             finishing.start()
             time.sleep(60)  # until the other member's session has expired
             finishing.end(signal.SIGTERM)
+        if self.plan.log == "directory":
+            time.sleep(TAKEOVER_SECONDS)  # an instance that stops during a takeover cannot leave its group
         finishing.command = lambda name, command=finishing.command: [*command(name), "--finish"]
         finishing.start()
         if code := finishing.end(0):
