@@ -16,7 +16,7 @@ namespace {
 
 // The result is valid until the thread's next call.
 //
-// Bounds: kZonesMax, which is more than there are; then the thread loads them anew.
+// Bounds: kZonesMax, which is more than there are; then the thread loads them again.
 const std::optional<TimeZone>& cached_time_zone(std::string_view name) {
   constexpr std::size_t kZonesMax = 1000;
   thread_local std::map<std::string, std::optional<TimeZone>, std::less<>> zones;
