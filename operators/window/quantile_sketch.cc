@@ -103,6 +103,34 @@ void QuantileSketch::merge(QuantileSketch other, std::string& out) const {
   append_buckets(copied, buckets(), out);
 }
 
+// It skips whole blocks first. The keys add up above the counts, where the mask removes them.
+template <bool FromTop>
+std::size_t QuantileSketch::place_of_rank(std::uint64_t rank) const {
+  constexpr std::size_t kBlock = 8;
+  const std::size_t last = buckets() - 1;
+  const auto place = [last](std::size_t step) { return FromTop ? last - step : step; };
+  std::size_t step = 0;
+  std::uint64_t seen = 0;
+  for (; step + kBlock <= last; step += kBlock) {
+    std::uint64_t sum = seen;
+#pragma GCC unroll 8
+    for (std::size_t i = 0; i < kBlock; ++i) {
+      sum += bucket(place(step + i));
+    }
+    if ((sum & kBucketCountMask) >= rank) {
+      break;
+    }
+    seen = sum;
+  }
+  for (; step < last; ++step) {
+    seen += bucket(place(step));
+    if ((seen & kBucketCountMask) >= rank) {
+      break;
+    }
+  }
+  return place(step);
+}
+
 double QuantileSketch::quantile(double fraction) const {
   // The product can exceed a whole number by rounding, as 0.07 * 100 does.
   const double product = fraction * static_cast<double>(count());
@@ -110,18 +138,8 @@ double QuantileSketch::quantile(double fraction) const {
   if (rank <= 1 || rank >= count()) {
     return rank <= 1 ? least() : greatest();
   }
-  std::size_t index = 0;
-  if (rank <= count() / 2) {
-    for (std::uint64_t seen = bucket(0) & kBucketCountMask; seen < rank && index + 1 < buckets();) {
-      seen += bucket(++index) & kBucketCountMask;
-    }
-  } else {
-    index = buckets() - 1;
-    const std::uint64_t above = count() - rank;
-    for (std::uint64_t seen = bucket(index) & kBucketCountMask; seen <= above && index > 0;) {
-      seen += bucket(--index) & kBucketCountMask;
-    }
-  }
+  const std::size_t index =
+      rank <= count() / 2 ? place_of_rank<false>(rank) : place_of_rank<true>(count() + 1 - rank);
   return std::clamp(value_of_bucket(bucket(index)), least(), greatest());
 }
 

@@ -36,6 +36,8 @@ class QuantileSketch {
   double greatest() const;
   std::uint64_t bucket(std::size_t index) const;
   std::size_t first_not_below(std::size_t from, std::uint64_t key) const;
+  template <bool FromTop>
+  std::size_t place_of_rank(std::uint64_t rank) const;
   void append_buckets(std::size_t from, std::size_t to, std::string& out) const;
 
   ByteView bytes_;
