@@ -1,5 +1,7 @@
 #include "log/client/kafka/topic_catalog.h"
 
+#include "log/storage/partition/topic_settings.h"
+
 #include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/internal/topic_growth.h>
 
