@@ -143,7 +143,7 @@ class ShapedJsonReader {
 
   // Rounds down to a whole tick.
   bool read_time(Element element, const JsonShape& shape, void* value) {
-    const std::optional<Iso8601Time> time = parse_iso_8601(element.get_string().value_unsafe());
+    const std::optional<Iso8601Time> time = parse_json_time(element.get_string().value_unsafe());
     if (!time) {
       return mismatch(element, fmt::format("{}a time such as \"2026-03-01T12:30:15Z\"",
                                            is_json_time_text(shape) ? "" : "an integer or "));

@@ -5,10 +5,12 @@
 #include "state/serde/scaled_number.h"
 
 #include <weir/runtime/json_text.h>
+#include <weir/runtime/logger.h>
 #include <weir/state/decimal.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <bit>
 #include <cfloat>
 #include <charconv>
@@ -326,7 +328,7 @@ class JsonScanner {
     }
     std::string_view text;
     at = scan_string(at, text);
-    const std::optional<Iso8601Time> time = at == nullptr ? std::nullopt : parse_iso_8601(text);
+    const std::optional<Iso8601Time> time = at == nullptr ? std::nullopt : parse_json_time(text);
     return time && store_json_time(*time, shape, value) ? at : nullptr;
   }
 
@@ -642,6 +644,20 @@ class JsonScanner {
   int depth_ = 0;
 };
 
+[[gnu::noinline]] void warn_unless_offset(std::string_view time, std::string_view time_of_day) {
+  static std::atomic<bool> has_warned{false};
+  const auto is_sign = [](char c) { return c == '+' || c == '-'; };
+  if (!has_warned.load(std::memory_order_relaxed) &&
+      std::none_of(time_of_day.rbegin(), time_of_day.rend(), is_sign) &&
+      !has_warned.exchange(true)) {
+    WEIR_WARN(
+        "a JSON time has no offset, so UTC is assumed, as for later ones; write the offset, or "
+        "read "
+        "the member as a string and give its zone to parse_time() time=\"{}\"",
+        time.substr(0, 40));
+  }
+}
+
 }  // namespace
 
 bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* value) {
@@ -656,12 +672,21 @@ bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* valu
   return store_json_integer(ticks, shape, value);
 }
 
+std::optional<Iso8601Time> parse_json_time(std::string_view text) {
+  constexpr std::size_t kDateBytes = 10;
+  const std::optional<Iso8601Time> time = parse_iso_8601(text);
+  if (time && text.back() != 'Z' && text.size() > kDateBytes) {
+    warn_unless_offset(text, text.substr(kDateBytes));
+  }
+  return time;
+}
+
 bool store_json_scaled(std::string_view text, const JsonShape& shape, void* value) {
   using Fit = ScaledNumber::Fit;
   const ScaledNumber number = parse_scaled(text, shape.scale);
   const bool is_epoch = shape.kind == JsonShape::Kind::kEpoch;
   if (is_epoch && number.fit == Fit::kNoNumber) {
-    const std::optional<Iso8601Time> time = parse_iso_8601(text);
+    const std::optional<Iso8601Time> time = parse_json_time(text);
     return time && store_json_time(*time, shape, value);
   }
   return (number.fit == Fit::kExact || (is_epoch && number.fit == Fit::kRoundedDown)) &&

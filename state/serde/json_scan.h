@@ -78,6 +78,9 @@ inline std::int64_t smallest_json_integer(const JsonShape& shape) {
   return fits;
 }
 
+// As parse_iso_8601(). The first time of day without an offset in this process logs a warning.
+std::optional<Iso8601Time> parse_json_time(std::string_view text);
+
 // Rounds down to the unit of the time point. False if the time is out of its range.
 bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* value);
 

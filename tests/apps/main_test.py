@@ -123,6 +123,14 @@ class OnALog(FileCase):
         self.run_program("temperatures", "--finish", "--threads", "2")
         self.assertEqual(self.results(), sorted(maxima(rows).values()))
 
+    def test_times_without_an_offset_are_warned_of_once(self):
+        self.weir("topic", "create", "readings")
+        for times, warnings in ((("2026-03-02", "2026-03-02T08:00Z", "2026-03-02T04:00:00.5-05:00"), 0),
+                                (("2026-03-02 10:00", "2026-03-02T11:00:00"), 1)):
+            self.weir("produce", "readings", stdin=json_lines({"room": "a", "celsius": 1, "at": at} for at in times))
+            self.run_program("temperatures", "--until-end")
+            self.assertEqual(self.stderr.count("no offset, so UTC is assumed"), warnings, self.stderr)
+
     def test_finish_fires_timers_that_are_in_the_future(self):
         self.weir("topic", "create", "events")
         self.weir("produce", "events", stdin=b'{"door":"dock","is_open":true,"at":"2200-01-01T00:00:00Z"}\n')
