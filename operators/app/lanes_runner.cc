@@ -140,7 +140,8 @@ Status LanesRunner::open() {
                          .files = &core_.environment().files,
                          .allows_early_commits = lanes_commit_early(core_.options()),
                          .families = families_,
-                         .metrics = &core_.metrics_registry()};
+                         .metrics = &core_.metrics_registry(),
+                         .before_commit = core_.environment().before_commit};
   WEIR_TRY_ASSIGN(processor_,
                   open_sessions(core_.backend(), core_.environment().clock, std::move(options),
                                 lanes_handlers(lanes, dropped_), host));

@@ -124,6 +124,9 @@ Result<std::vector<std::optional<CommittedOffset>>> CheckedGroup::committed(
 }
 
 Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
+  if (host_.before_commit) {
+    WEIR_TRY(host_.before_commit());
+  }
   std::vector<PartitionOffset> all = source_.idle_children(offsets);
   all.insert(all.begin(), offsets.begin(), offsets.end());
   WEIR_TRY(group_->commit(all));

@@ -31,6 +31,7 @@ class CheckedGroup final : public Group {
       : group_(std::move(group)),
         log_(log),
         clock_(shared.clock),
+        host_(shared.host),
         families_(families),
         source_(source),
         group_id_(shared.options.group),
@@ -65,6 +66,7 @@ class CheckedGroup final : public Group {
   std::unique_ptr<Group> group_;
   Backend& log_;
   const Clock& clock_;
+  const SessionHost& host_;
   const FamilyGroup& families_;
   FamilySource& source_;
   std::string group_id_;

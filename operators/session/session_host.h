@@ -28,6 +28,8 @@ struct SessionHost {
   bool allows_early_commits = false;     // by the application's weir.commit.early
   std::int32_t families = 0;             // of the input; 0: the processor chooses them
   MetricsRegistry* metrics = nullptr;    // for figures that SessionStatus lacks; null: its own
+  // See Environment.
+  std::function<Status()> before_commit = {};
 };
 
 // Exactly one of the two is set.

@@ -73,7 +73,7 @@ class BlockingLanes : public ::testing::TestWithParam<const char*> {
     StreamBuilder builder;
     builder.from(kRequests).in_lanes(kBot, lanes_, handler).to(kAnswers);
     app_.emplace(std::move(builder).build(), options_, *world_.log,
-                 Environment{system_clock(), world_.files, *executor_});
+                 Environment{system_clock(), world_.files, *executor_, before_commit_});
     const Status started = app_->start();
     ASSERT_TRUE(started.ok()) << started.error().to_string();
   }
@@ -146,6 +146,7 @@ class BlockingLanes : public ::testing::TestWithParam<const char*> {
   std::unique_ptr<Executor> executor_ = make_asio_executor(1);
   AppOptions options_;
   SessionProcessorOptions lanes_;
+  std::function<Status()> before_commit_;
   std::int32_t partitions_ = 1;
   std::atomic<int> calls_{0};
   std::atomic<bool> is_released_{false};
@@ -159,6 +160,19 @@ TEST_P(BlockingLanes, OtherSessionsOfThePartitionCommit) {
   create(1);
   lanes_.lanes.workers = 8;
   expect_that_only_the_blocked_session_waits();
+}
+
+TEST_P(BlockingLanes, AFailedFlushKeepsTheRecordForTheNextRun) {
+  create(1);
+  send("ok", 1);
+  before_commit_ = [this] { return calls_ == 1 ? Error(Errc::kClosed, "no output") : Status(); };
+  start();
+  ASSERT_TRUE(eventually([&] { return app_->state() == AppState::kError; }));
+  app_.reset();
+  before_commit_ = {};
+  start();
+  ASSERT_TRUE(commits_sessions(1));
+  EXPECT_EQ(calls_, 2);
 }
 
 TEST_P(BlockingLanes, OtherPartitionsCommit) {
