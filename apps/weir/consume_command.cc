@@ -10,8 +10,8 @@
 
 #include <weir/log/consumer.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/internal/split_key_watch.h>
-#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
@@ -29,12 +29,6 @@ constexpr Duration kFetchWait = std::chrono::milliseconds(10);
 constexpr Duration kClusterFollowInterval = std::chrono::milliseconds(500);
 // How often a reader that receives nothing does, and how long a retry waits.
 constexpr Duration kClusterCheckInterval = std::chrono::seconds(2);
-
-void wait_before_retry() {
-  Mutex mutex;
-  const MutexLock lock(mutex);
-  CondVar().wait_for(mutex, kClusterCheckInterval);
-}
 
 // Naming a registry implies that the values have schemas.
 RecordFormat record_format_of(const ConsumeOptions& options) {
@@ -328,7 +322,7 @@ class ConsumeRun final : private GroupListener {
       }
       out_.flush();
       say("{}: {}; trying again\n", kProgram, decoded.error().message());
-      wait_before_retry();
+      weir::internal::pause_for(kClusterCheckInterval);
     }
     return DecodedFields();
   }
@@ -397,7 +391,7 @@ Status follow_cluster(const CommonOptions& common, const ConsumeOptions& options
       return status;
     }
     say("{}: {}; trying again\n", kProgram, status.error().message());
-    wait_before_retry();
+    weir::internal::pause_for(kClusterCheckInterval);
   }
 }
 

@@ -3,7 +3,7 @@
 #include "apps/weir/watched_growth.h"
 
 #include <weir/runtime/internal/growth_record.h>
-#include <weir/runtime/thread_annotations.h>
+#include <weir/runtime/internal/pause.h>
 
 #include <fmt/core.h>
 
@@ -108,10 +108,8 @@ Status check_growth_count(const std::string& topic, std::int32_t present, std::i
 }
 
 Status pause_growth(Duration time, const GrowthRequest& request, const GrowthListener& listener) {
-  Mutex mutex;
-  const MutexLock lock(mutex);
   for (Duration left = time; left > Duration::zero(); left -= kGrowthPoll) {
-    CondVar().wait_for(mutex, std::min(left, kGrowthPoll));
+    weir::internal::pause_for(std::min(left, kGrowthPoll));
     if (listener.is_cancelled && listener.is_cancelled()) {
       return Error(Errc::kClosed, fmt::format("stopped before the growth of topic {} was complete; "
                                               "run the command again to complete it",

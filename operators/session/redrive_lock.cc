@@ -2,8 +2,8 @@
 
 #include "operators/commit/redriven_letters.h"
 
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/rng.h>
-#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
@@ -22,9 +22,7 @@ constexpr Duration kRedriveLockWait = std::chrono::seconds(5);
 
 // Random, so that two processes that have both withdrawn do not meet again.
 void pause_before_next_claim(Rng& rng) {
-  Mutex mutex;
-  const MutexLock lock(mutex);
-  CondVar().wait_for(mutex, std::chrono::milliseconds(rng.between(10, 200)));
+  pause_for(std::chrono::milliseconds(rng.between(10, 200)));
 }
 
 }  // namespace

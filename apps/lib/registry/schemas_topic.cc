@@ -1,7 +1,7 @@
 #include "apps/lib/registry/schemas_topic.h"
 
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/logger.h>
-#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/format.h>
 
@@ -38,12 +38,6 @@ Error replaced_topic() {
 
 Duration time_until(MonotonicTime deadline) {
   return std::max(deadline - system_clock().monotonic(), Duration::zero());
-}
-
-void pause_for(Duration time) {
-  Mutex mutex;
-  const MutexLock lock(mutex);
-  CondVar().wait_for(mutex, time);
 }
 
 }  // namespace
@@ -232,7 +226,7 @@ Result<bool> SchemasTopic::append(const Change& change, MonotonicTime deadline) 
   }
   conflicts_ = std::min(conflicts_ + 1, kConflictDoublingsMax);
   const Duration pause(rng_.between(0, kConflictPause.count() << conflicts_));
-  pause_for(std::min(pause, time_until(deadline)));
+  weir::internal::pause_for(std::min(pause, time_until(deadline)));
   return false;
 }
 

@@ -1,5 +1,7 @@
 #include "apps/lib/report/application_waiting.h"
 
+#include <weir/runtime/internal/pause.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -75,11 +77,7 @@ std::optional<WaitingInput> oldest_unread_input(const ApplicationSources& source
 
 // A replay has old timestamps too, but commits.
 bool commits_soon(const ApplicationSources& sources, const MemberInputs& reader) {
-  Mutex mutex;
-  {
-    const MutexLock lock(mutex);
-    CondVar().wait_for(mutex, std::chrono::milliseconds(kSecondLookAfterMs));
-  }
+  internal::pause_for(std::chrono::milliseconds(kSecondLookAfterMs));
   const auto offsets = sources.log->admin().group_offsets(reader.group);
   return offsets.ok() && std::ranges::any_of(*offsets, [&](const PartitionOffset& commit) {
            const auto input =

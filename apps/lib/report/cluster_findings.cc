@@ -205,7 +205,8 @@ std::optional<Finding> node_finding(const log::NodeState& node) {
 }
 
 void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& findings) {
-  if (cluster.controller < 0) {
+  const Outage outage = Outage::of(cluster);
+  if (outage.lacks_controller) {
     const bool has_cause =
         !cluster.quorum_problem.empty() && !cluster.quorum_problem.ends_with("has no controller");
     findings.push_back(
@@ -213,11 +214,11 @@ void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& 
          "The cluster has no controller, so no leader can be elected and the states shown may be "
          "outdated." +
              (has_cause ? " Cause: " + cluster.quorum_problem + "." : ""),
-         quorum_advice(Outage::of(cluster)), cluster_view()});
+         quorum_advice(outage), cluster_view()});
   }
   for (const log::NodeState& node : cluster.nodes) {
     if (std::optional<Finding> finding = node_finding(node)) {
-      if (node.is_restarting && cluster.controller >= 0) {
+      if (std::ranges::count(outage.restarting, node.id) > 0) {
         expect_restart(*finding, {node.id});
       }
       findings.push_back(*std::move(finding));

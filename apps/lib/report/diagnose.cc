@@ -1,6 +1,6 @@
 #include "apps/lib/report/diagnose.h"
 
-#include <weir/runtime/thread_annotations.h>
+#include <weir/runtime/internal/pause.h>
 
 #include <fmt/core.h>
 
@@ -43,12 +43,6 @@ bool has_only_failed_reads(const Diagnosis& found) {
          });
 }
 
-void pause_for(Duration time) {
-  Mutex mutex;
-  const MutexLock lock(mutex);
-  CondVar().wait_for(mutex, time);
-}
-
 // Reads fail for a moment whenever a leader or a coordinator moves, which is no incident.
 Diagnosis check_log(LogReporter& log, const Visibility& visibility, MonotonicTime deadline) {
   constexpr Duration kPause = std::chrono::milliseconds(400);
@@ -58,7 +52,7 @@ Diagnosis check_log(LogReporter& log, const Visibility& visibility, MonotonicTim
   for (int retry = 0; retry < kRetriesMax && has_only_failed_reads(found) &&
                       system_clock().monotonic() + kPause < halfway;
        ++retry) {
-    pause_for(kPause);
+    weir::internal::pause_for(kPause);
     found = log.check(visibility, deadline);
   }
   return found;

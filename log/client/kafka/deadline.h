@@ -2,8 +2,8 @@
 
 #include <weir/log/internal/remote_waits.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/result.h>
-#include <weir/runtime/thread_annotations.h>
 
 #include <algorithm>
 
@@ -50,9 +50,7 @@ auto with_retries(Duration total, const Attempt& attempt) {
     if (is_ended_by_stop(began)) {
       return decltype(result)(interrupted(result.error()));
     }
-    Mutex mutex;
-    const MutexLock lock(mutex);
-    CondVar().wait_for(mutex, backoff);
+    weir::internal::pause_for(backoff);
     backoff = std::min<Duration>(2 * backoff, std::chrono::milliseconds(250));
     timeout = stop_time() ? kAttemptMin : std::min(2 * timeout, timeout_max);
   }

@@ -1,5 +1,6 @@
 #include "log/client/kafka/transaction.h"
 
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -108,9 +109,7 @@ Error Transaction::fail(Error error) {
 // then backs off for a fixed 20 ms, after which more records wait and the next one is refused too.
 void Transaction::await_markers() const {
   if (const Duration left = completion_.left(); left > Duration::zero()) {
-    Mutex mutex;
-    const MutexLock lock(mutex);
-    CondVar().wait_for(mutex, left);
+    weir::internal::pause_for(left);
   }
 }
 
