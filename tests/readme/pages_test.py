@@ -1,4 +1,4 @@
-"""Links, anchors, repository paths and source excerpts in the Markdown pages are valid."""
+"""Links, anchors, repository paths and source excerpts in the Markdown pages are valid, and the manual is short."""
 
 import re
 import unittest
@@ -6,7 +6,9 @@ import unittest
 import manual
 from manual import ROOT
 
-GUIDE_WORDS_MAX = 12_000
+GUIDE_WORDS_MAX = 8_500
+REFERENCE_WORDS_MAX = 50_000
+GENERATED_PAGES = {ROOT / "docs/reference/metrics.md", ROOT / "docs/reference/settings.md"}
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 INLINE_CODE = re.compile(r"`[^`\n]*`")
 PATH = re.compile(
@@ -28,6 +30,10 @@ def links(page):
 
 def unindented(text):
     return "\n".join(line.strip() for line in text.splitlines())
+
+
+def words(pages):
+    return sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
 
 
 class Pages(unittest.TestCase):
@@ -53,8 +59,12 @@ class Pages(unittest.TestCase):
 
     def test_the_guide_stays_short(self):
         pages = (ROOT / "docs/guide").rglob("*.md")
-        words = sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
-        self.assertLess(words, GUIDE_WORDS_MAX, "move details to docs/reference")
+        self.assertLess(words(pages), GUIDE_WORDS_MAX, "move details to docs/reference")
+
+    def test_the_handwritten_reference_stays_short(self):
+        pages = set((ROOT / "docs/reference").rglob("*.md")) - GENERATED_PAGES
+        self.assertLess(words(pages), REFERENCE_WORDS_MAX,
+                        "keep what a user can observe and act on; move the rest to docs/internals or the code")
 
     def test_the_api_index_names_only_public_headers(self):
         libraries = ("runtime", "log", "state", "operators", "apps/lib/*")
