@@ -2,6 +2,7 @@
 and against a data directory that is empty, in use or damaged; then groups, applications and topics that change."""
 import json
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -12,6 +13,7 @@ import unittest
 
 from support import BIN, DATA, GPL, SEED, Case, table
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 USAGE, NOT_FOUND = 2, 3
 SERVER_COMMANDS = {("serve",), ("user", "add"), ("user", "delete"), ("user", "list")}  # see serve_test.py
 CLUSTER_COMMANDS = {("cluster", verb)
@@ -165,6 +167,14 @@ class Help(ToolCase):
                          | CLUSTER_COMMANDS | COMPONENT_COMMANDS | {("log", "take-over")}  # see tiering_test.py
                          | {("status",)}  # see status_test.py
                          | {("backup", "list"), ("backup", "verify"), ("restore",)})  # backup_test.py runs these
+
+    def test_the_manual_lists_every_command(self):
+        page = (ROOT / "docs/reference/cli.md").read_text(encoding="utf-8")
+        section = page.partition("\n## Commands\n")[2].partition("\n## ")[0]
+        listed = {command: set(re.findall(r"`(.+?)`", verbs))
+                  for commands, verbs in re.findall(r"^\| (`.*?)\|(.*?)\|", section, re.MULTILINE)
+                  for command in re.findall(r"`(.+?)`", commands)}
+        self.assertEqual(listed, {command: set(self.subcommands(command)) for command in self.subcommands()})
 
     def test_cluster_commands_have_examples_and_name_mistakes(self):
         for words in CLUSTER_COMMANDS:
