@@ -13,7 +13,7 @@ set(WEIR_TEST_SHARDS 0 CACHE STRING
     "Processes that share the cases of a test program (0: one for each case, which ctest then knows by name)")
 option(WEIR_BUILD_BENCH "Build the benchmarks (with the tests: always, they are run once)" OFF)
 option(WEIR_BUILD_APPS "Build the weir tool and the programs" ${PROJECT_IS_TOP_LEVEL})
-option(WEIR_BUILD_COMPONENTS "Build the schema, registry and export libraries (always, with the programs or the tests)"
+option(WEIR_BUILD_COMPONENTS "Require, build and install every library (always, with the programs or the tests)"
   ${PROJECT_IS_TOP_LEVEL})
 option(WEIR_BUILD_FUZZERS "Build the fuzzers of tests/fuzz (clang only; preset fuzz)" OFF)
 option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" ${PROJECT_IS_TOP_LEVEL})
@@ -34,6 +34,16 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # The static libraries can be linked into a shared one. Programs get -fPIC too, not -fPIE, because they share the
 # libraries' precompiled header. Without the second flag, g++ would stop inlining exported functions.
 add_compile_options(-fPIC -fno-semantic-interposition)
+
+set(weir_required "")  # the argument of find_package for what only the optional components need
+set(weir_is_on_demand FALSE)
+if(WEIR_BUILD_COMPONENTS OR WEIR_BUILD_APPS OR WEIR_BUILD_TESTS OR WEIR_BUILD_BENCH OR WEIR_BUILD_FUZZERS)
+  set(weir_required REQUIRED)
+elseif(NOT PROJECT_IS_TOP_LEVEL)
+  # The parent project compiles only the libraries that it links, and installs none.
+  set(weir_is_on_demand TRUE)
+  set_directory_properties(PROPERTIES EXCLUDE_FROM_ALL TRUE)
+endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
@@ -99,7 +109,7 @@ file(GLOB testing_headers CONFIGURE_DEPENDS operators/include/weir/operators/tes
 weir_library(testing DEPENDS runtime_testing state operators SOURCES ${testing_sources} HEADERS ${testing_headers})
 
 # The optional components, each after those that it uses.
-if(WEIR_BUILD_COMPONENTS OR WEIR_BUILD_APPS OR WEIR_BUILD_TESTS OR WEIR_BUILD_BENCH OR WEIR_BUILD_FUZZERS)
+if(weir_required OR NOT PROJECT_IS_TOP_LEVEL)
   foreach(component schemas registry_client registry export s3 report console)
     include(components/${component})
   endforeach()
@@ -119,5 +129,8 @@ if(WEIR_BUILD_BENCH OR (WEIR_BUILD_TESTS AND "bench" IN_LIST WEIR_TEST_PARTS))
 endif()
 if(WEIR_BUILD_FUZZERS OR (WEIR_BUILD_TESTS AND "fuzz" IN_LIST WEIR_TEST_PARTS))
   add_subdirectory(tests/fuzz)
+endif()
+if(NOT PROJECT_IS_TOP_LEVEL AND NOT WEIR_BUILD_APPS)
+  include(components/main)
 endif()
 include(Package)

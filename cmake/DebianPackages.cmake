@@ -23,7 +23,7 @@ set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
 set(CPACK_COMPONENTS_ALL development)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libweir-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "C++20 headers, static libraries and CMake files.")
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "C++20 headers, static libraries, and CMake and pkg-config files.")
 # What weirConfig.cmake looks for.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libbz2-dev libcctz-dev "libcurl4-openssl-dev | libcurl-dev"

@@ -1,12 +1,4 @@
-# find_package(weir): lib/cmake/weir of the prefix.
-include(CMakePackageConfigHelpers)
-set(weir_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/weir)
-if(TARGET weir_schemas)
-  set(weir_optional_components schemas registry_client registry export export_postgres s3 console)
-endif()
-if(TARGET weir_main)
-  list(APPEND weir_optional_components main)
-endif()
+# What other projects use: lib/cmake/weir of the prefix for find_package(weir), and lib/pkgconfig.
 
 # weir::precompiled: weir::weir, and each target that links it precompiles <weir/weir.h>.
 add_library(weir_precompiled INTERFACE)
@@ -16,10 +8,27 @@ target_link_libraries(weir_precompiled INTERFACE weir::weir)
 target_precompile_headers(weir_precompiled INTERFACE "$<$<COMPILE_LANGUAGE:CXX>:<weir/weir.h$<ANGLE-R>>")
 install(TARGETS weir_precompiled EXPORT weirTargets)
 
+# A parent project needs this rule to export a library that links Weir, even if Weir is not installed.
+set(weir_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/weir)
+install(EXPORT weirTargets NAMESPACE weir:: DESTINATION ${weir_package_dir})
+if(weir_is_on_demand)
+  return()
+endif()
+
+include(CMakePackageConfigHelpers)
+if(TARGET weir_schemas)
+  set(weir_optional_components schemas registry_client registry export export_postgres s3 console)
+endif()
+if(TARGET weir_main)
+  list(APPEND weir_optional_components main)
+endif()
+
 include(DebugInformation)
+include(PkgConfigFiles)
+weir_pkg_config_file(weir_weir)
 set(weir_libraries "")
 get_directory_property(weir_targets BUILDSYSTEM_TARGETS)
-if(TARGET weir_main)
+if(WEIR_BUILD_APPS)
   list(APPEND weir_targets weir_cli weir_cli_base)
 endif()
 foreach(target IN LISTS weir_targets)
@@ -28,6 +37,7 @@ foreach(target IN LISTS weir_targets)
   if(type STREQUAL STATIC_LIBRARY AND exported_name)
     list(APPEND weir_libraries weir::${exported_name})
     weir_strip_library(${target})
+    weir_pkg_config_file(${target})
   endif()
 endforeach()
 
@@ -35,7 +45,6 @@ configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
   ${PROJECT_BINARY_DIR}/weirConfig.cmake INSTALL_DESTINATION ${weir_package_dir})
 # Every release builds the programs of all earlier ones (tests/released).
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/weirConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
-install(EXPORT weirTargets NAMESPACE weir:: DESTINATION ${weir_package_dir})
 install(FILES ${PROJECT_BINARY_DIR}/weirConfig.cmake ${PROJECT_BINARY_DIR}/weirConfigVersion.cmake
         DESTINATION ${weir_package_dir})
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)

@@ -36,6 +36,18 @@ function(weir_library name)
   install(TARGETS weir_${name} EXPORT weirTargets FILE_SET HEADERS)
 endfunction()
 
+# weir_needs(COMPONENT TARGET...): leaves the calling file if a target is missing. A project that includes Weir then
+# lacks that optional component, and still configures unless it links it.
+macro(weir_needs component)
+  foreach(weir_needed ${ARGN})
+    if(NOT TARGET ${weir_needed})
+      message(STATUS "weir::${component} is not available, because ${weir_needed} was not found. "
+                     "To use it, run ${PROJECT_SOURCE_DIR}/scripts/setup and configure again")
+      return()
+    endif()
+  endforeach()
+endmacro()
+
 add_custom_target(weir_protos)  # all generated code, for tools that read sources
 
 # weir_proto(LIBRARY file.proto): its generated code becomes part of weir_LIBRARY, which includes it as

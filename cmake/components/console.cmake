@@ -1,4 +1,5 @@
 # weir::console: the web console and its JSON API.
+weir_needs(console weir::schemas)
 file(GLOB console_sources CONFIGURE_DEPENDS apps/lib/console/*.cc)
 file(GLOB console_headers CONFIGURE_DEPENDS apps/lib/console/include/weir/console/*.h)
 weir_library(console DEPENDS report registry SOURCES ${console_sources} HEADERS ${console_headers}

@@ -1,9 +1,21 @@
 # weir::main: run_main() and run_files(), on the libraries that the sample programs share.
-find_package(CLI11 REQUIRED)
+find_package(CLI11 QUIET)  # the programs require it
+if(WEIR_BUILD_APPS)
+  set_target_properties(weir_cli PROPERTIES EXPORT_NAME cli)
+  set_target_properties(weir_cli_base PROPERTIES EXPORT_NAME cli_base)
+  install(TARGETS weir_cli weir_cli_base EXPORT weirTargets)
+else()
+  # Those libraries without apps/CMakeLists.txt, whose programs have names that the parent project may use.
+  find_package(LibLZMA)
+  find_package(BZip2)
+  weir_needs(main weir::schemas CLI11::CLI11 LibLZMA::LibLZMA BZip2::BZip2)
+  file(GLOB cli_sources CONFIGURE_DEPENDS apps/cli/*.cc apps/input/*.cc)
+  weir_library(cli DEPENDS weir export SOURCES ${cli_sources} BASE_DIR apps/lib/main/include
+    LINK_PRIVATE weir::console ZLIB::ZLIB zstd::libzstd_shared LibLZMA::LibLZMA BZip2::BZip2
+    $<BUILD_INTERFACE:CLI11::CLI11>)
+  target_include_directories(weir_cli PRIVATE apps/lib/main/include)
+endif()
 file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
 weir_library(main DEPENDS weir SOURCES ${main_sources}
   HEADERS apps/lib/main/include/weir/main.h apps/lib/main/include/weir/main/file_format.h
   BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)
-set_target_properties(weir_cli PROPERTIES EXPORT_NAME cli)
-set_target_properties(weir_cli_base PROPERTIES EXPORT_NAME cli_base)
-install(TARGETS weir_cli weir_cli_base EXPORT weirTargets)

@@ -1,5 +1,6 @@
 # weir::registry_client: the client of a remote schema registry.
-find_package(CURL 7.87 REQUIRED)
+find_package(CURL 7.87 ${weir_required})
+weir_needs(registry_client weir::schemas CURL::libcurl)
 file(GLOB registry_client_sources CONFIGURE_DEPENDS state/registry/*.cc)
 file(GLOB registry_client_headers CONFIGURE_DEPENDS state/include/weir/state/registry/*.h)
 weir_library(registry_client DEPENDS schemas SOURCES ${registry_client_sources} HEADERS ${registry_client_headers}

@@ -1,6 +1,7 @@
 # weir::s3: s3:// URLs for tiered storage, backups and replay.
-find_package(CURL 7.87 REQUIRED)
-find_package(EXPAT REQUIRED)
+find_package(CURL 7.87 ${weir_required})
+find_package(EXPAT ${weir_required})
+weir_needs(s3 CURL::libcurl EXPAT::EXPAT)
 file(GLOB s3_sources CONFIGURE_DEPENDS log/s3/*.cc)
 weir_library(s3 DEPENDS log SOURCES ${s3_sources} BASE_DIR log/include
   LINK_PRIVATE CURL::libcurl EXPAT::EXPAT OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

@@ -2,9 +2,9 @@ if(NOT weir_test_prefix)
   return()
 endif()
 
-set(tests FindPackage FetchContent)
+set(tests FindPackage AddSubdirectory)
 if(WEIR_BUILD_APPS)
-  list(APPEND tests Installation)
+  list(APPEND tests Installation FetchContent PkgConfig)
 endif()
 find_program(WEIR_DPKG_SHLIBDEPS dpkg-shlibdeps)
 if(WEIR_BUILD_APPS AND WEIR_DPKG_SHLIBDEPS AND PROJECT_IS_TOP_LEVEL)
@@ -12,7 +12,7 @@ if(WEIR_BUILD_APPS AND WEIR_DPKG_SHLIBDEPS AND PROJECT_IS_TOP_LEVEL)
 endif()
 set(environment WEIR_BUILD_DIR=${PROJECT_BINARY_DIR} WEIR_PREFIX=${weir_test_prefix} CXX=${CMAKE_CXX_COMPILER}
                 CMAKE_GENERATOR=${CMAKE_GENERATOR} CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
-                WEIR_BUILD_TYPE=$<CONFIG>)
+                WEIR_BUILD_TYPE=$<CONFIG> PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/readme)
 foreach(test IN LISTS tests)
   add_test(NAME package.${test} COMMAND ${WEIR_PYTHON} -B -m unittest package_test.${test}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

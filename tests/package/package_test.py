@@ -1,4 +1,4 @@
-"""Projects outside the checkout that use Weir: from a prefix, from the .debs and through FetchContent."""
+"""Projects outside the checkout that use Weir. The README's program is built by the recipes of the manual."""
 
 import json
 import os
@@ -10,25 +10,36 @@ import time
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+import manual
+from manual import ROOT
+
 BUILD = Path(os.environ["WEIR_BUILD_DIR"])
 PREFIX = Path(os.environ["WEIR_PREFIX"])
 COMPONENTS = ["runtime", "log", "kafka", "server", "state", "operators", "testing"]
 OPTIONAL_COMPONENTS = ["schemas", "registry_client", "registry", "export", "export_postgres", "s3", "console", "main"]
 SAMPLES = ["averages", "chat_sessions", "console_demo", "nexmark", "orders", "word_count"]
-README_PROGRAM = "add_executable(count_words count_words.cc)\ntarget_link_libraries(count_words PRIVATE weir::main)"
-# The same pipeline with a main() of its own.
-PLAIN_PROGRAM = "add_executable(count_words embedded.cc)\ntarget_link_libraries(count_words PRIVATE weir::weir)"
+
+
+def recipe(heading, language):
+    """The first block in that language after a heading of the installation guide."""
+    page = ROOT / "docs/guide/install.md"
+    start = [line.lstrip("# ") for line in page.read_text().splitlines()].index(heading)
+    return next(block.code for block in manual.blocks(page) if block.line > start and block.language == language)
 
 
 class Project(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copy(ROOT / "apps/examples/count_words.cc", self.folder)
-        shutil.copy(ROOT / "tests/package/embedded_count_words.cc", self.folder / "embedded.cc")
+        shutil.copy(ROOT / "apps/examples/count_words.cc", self.folder / "main.cc")
+        # The build type None has no flags, so it compiles fastest.
+        self.environment = {**os.environ, "CMAKE_BUILD_TYPE": "None"}
 
     def attempt(self, *command, stdin=""):
-        return subprocess.run(command, cwd=self.folder, input=stdin, capture_output=True, text=True, check=False)
+        return subprocess.run(command, cwd=self.folder, env=self.environment, input=stdin, capture_output=True,
+                              text=True, check=False)
+
+    def shell(self, script):
+        return self.call("sh", "-ec", script)
 
     def call(self, *command, stdin=""):
         result = self.attempt(*command, stdin=stdin)
@@ -39,18 +50,16 @@ class Project(unittest.TestCase):
         """Writes a CMakeLists.txt and returns the command that configures it."""
         head = ["cmake_minimum_required(VERSION 3.25)", "project(user LANGUAGES CXX)"]
         (self.folder / "CMakeLists.txt").write_text("\n".join([*head, *lines]))
-        return ["cmake", "-B", "build", f"-DCMAKE_PREFIX_PATH={prefix}",
-                "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0"]
+        return ["cmake", "-B", "build", f"-DCMAKE_PREFIX_PATH={prefix}"]
 
-    def assert_counts_words(self, tool):
-        self.call("cmake", "--build", "build", "--parallel", "2")
+    def assert_counts_words(self, program, tool):
         weir = [tool, "--data", "weir-data"]
         for topic in ["lines", "word-counts"]:
             self.call(*weir, "topic", "create", topic)
         self.call(*weir, "produce", "lines", stdin="to be or not to be\n")
         expected = ["be", "2", "not", "1", "or", "1", "to", "2"]
         scan = [*weir, "state", "scan", "my-count", "counts"]
-        with subprocess.Popen([self.folder / "build/count_words"], cwd=self.folder, stdin=subprocess.DEVNULL) as app:
+        with subprocess.Popen([self.folder / program], cwd=self.folder, stdin=subprocess.DEVNULL) as app:
             for _ in range(600):
                 if app.poll() is not None or self.attempt(*scan).stdout.split() == expected:
                     break
@@ -97,14 +106,14 @@ class FindPackage(Project):
 
     def test_the_precompiled_header_is_optional(self):
         """released.programs builds and runs programs with it."""
-        self.call(*self.project("set(CMAKE_EXPORT_COMPILE_COMMANDS ON)", "find_package(weir 0.5 REQUIRED)",
-                                PLAIN_PROGRAM, "add_executable(fast embedded.cc)",
-                                "target_link_libraries(fast PRIVATE weir::precompiled)"))
+        self.call(*self.project("set(CMAKE_EXPORT_COMPILE_COMMANDS ON)", "add_executable(my_app main.cc)",
+                                recipe("Precompiled header", "cmake"), "add_executable(plain main.cc)",
+                                "target_link_libraries(plain PRIVATE weir::weir)"))
         entries = json.loads((self.folder / "build/compile_commands.json").read_text())
         commands = [entry["command"] for entry in entries]
         users = {re.search(r"(\w+)\.dir/", command)[1] for command in commands if "cmake_pch" in command}
-        self.assertEqual(users, {"fast"})
-        self.assertIn("#include <weir/weir.h>", (self.folder / "build/CMakeFiles/fast.dir/cmake_pch.hxx").read_text())
+        self.assertEqual(users, {"my_app"})
+        self.assertIn("#include <weir/weir.h>", (self.folder / "build/CMakeFiles/my_app.dir/cmake_pch.hxx").read_text())
 
     def test_an_unknown_component_and_a_future_version_are_rejected(self):
         for request, reason in [("0.1 REQUIRED COMPONENTS runtime nonesuch", "nonesuch"), ("99.0 REQUIRED", "99.0")]:
@@ -193,9 +202,11 @@ class DebianPackage(Project):
         self.call("bash", "-c", "source root/usr/share/bash-completion/completions/weir && complete -p weir")
         self.assertIn("#compdef weir", (usr / "share/zsh/vendor-completions/_weir").read_text())
         self.assertNotRegex(self.call("readelf", "--sections", "--wide", usr / "bin/weir"), r"\.symtab|\.debug_")
-        self.call(*self.project("find_package(weir 0.5 REQUIRED COMPONENTS main)", README_PROGRAM, prefix=usr))
-        self.assert_counts_words(usr / "bin/weir")
-        self.assertNotRegex(self.call("readelf", "--dynamic", "build/count_words"), "libcurl|libpq")
+        self.environment["CMAKE_PREFIX_PATH"] = str(usr)
+        (self.folder / "CMakeLists.txt").write_text(recipe("find_package", "cmake"))
+        self.shell(recipe("find_package", "sh"))
+        self.assert_counts_words("build/my_app", usr / "bin/weir")
+        self.assertNotRegex(self.call("readelf", "--dynamic", "build/my_app"), "libcurl|libpq")
 
     def test_a_server_needs_no_development_files(self):
         programs, development = self.files(self.programs), self.files(self.development)
@@ -258,26 +269,91 @@ class DebianPackage(Project):
         self.assertNotIn("weir.service", result.stderr)
 
 
-class FetchContent(Project):
+class PkgConfig(Project):
     def setUp(self):
         super().setUp()
+        [module] = PREFIX.rglob("weir.pc")
+        self.environment["PKG_CONFIG_PATH"] = str(module.parent)
+
+    def test_the_readme_program_counts_words(self):
+        self.shell(recipe("pkg-config", "sh"))
+        self.assert_counts_words("my_app", PREFIX / "bin/weir")
+
+    def test_each_component_has_a_module(self):
+        for name in COMPONENTS + OPTIONAL_COMPONENTS:
+            self.assertIn(f"-lweir_{name}", self.call("pkg-config", "--libs", f"weir-{name}").split())
+        self.assertIn("-lweir_operators", self.call("pkg-config", "--libs", "weir >= 0.5").split())
+        self.assertNotIn("rocksdb", self.call("pkg-config", "--libs", "weir-log"))
+
+    def test_a_module_activates_its_component(self):
+        self.assertIn("-DWEIR_WITH_REGISTRY_CLIENT", self.call("pkg-config", "--cflags", "weir-registry_client"))
+        (self.folder / "main.cc").write_text("int main() {}\n")
+        self.shell(recipe("pkg-config", "sh").replace("weir-main", "weir-s3"))
+        self.assertIn("libcurl", self.call("readelf", "--dynamic", "my_app"))
+
+
+class Subproject(Project):
+    def setUp(self):
+        super().setUp()
+        self.environment["CMAKE_GENERATOR"] = "Ninja"
+
+    def planned_commands(self):
+        return self.call("ninja", "-C", "build", "-t", "commands").splitlines()
+
+    def compiled_targets(self):
+        """Generated code counts as part of its library."""
+        targets = re.findall(r" -o \S*CMakeFiles/(\w+)\.dir/", "\n".join(self.planned_commands()))
+        return {target.removeprefix("weir_") for target in targets if not target.endswith("_proto")}
+
+
+class AddSubdirectory(Subproject):
+    def test_a_user_of_the_log_needs_builds_and_installs_nothing_else(self):
+        # The names of these targets are also those of Weir's programs.
+        self.call(*self.project(f"add_subdirectory({ROOT} weir)", "add_executable(orders main.cc)",
+                                "add_library(weir INTERFACE)", "target_link_libraries(weir INTERFACE weir::log)",
+                                "target_link_libraries(orders PRIVATE weir)", "install(TARGETS weir EXPORT user)",
+                                "install(EXPORT user DESTINATION cmake)", prefix=""), "-DWEIR_GROUP_FILES=0",
+                  *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ["CLI11", "GTest", "CURL"]))
+        self.assertEqual(self.compiled_targets(), {"orders", "runtime", "log"})
+        self.call("cmake", "--install", "build", "--prefix", "prefix")
+        self.assertEqual([path.name for path in (self.folder / "prefix").rglob("*.*")], ["user.cmake"])
+
+        (self.folder / "CMakeLists.txt").write_text(
+            (self.folder / "CMakeLists.txt").read_text().replace("weir::log", "weir::main"))
+        result = self.attempt("cmake", "build")
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn("weir::main is not available, because CLI11::CLI11 was not found", result.stdout)
+
+
+class FetchContent(Subproject):
+    def test_the_readme_program_counts_words(self):
         # A snapshot of the working tree, so that uncommitted changes are tested too.
         git = ["git", "--git-dir", self.folder / "weir.git", "--work-tree", ROOT]
         self.call("git", "init", "--bare", "--initial-branch=main", "weir.git")
         self.call(*git, "add", "CMakeLists.txt", "LICENSE", "cmake", "scripts", "apps",
                   "runtime", "log", "state", "operators")
         self.call(*git, "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "--no-gpg-sign", "-mx")
-        self.call(*self.project("set(CMAKE_EXPORT_COMPILE_COMMANDS ON)", "include(FetchContent)",
-                                f"FetchContent_Declare(weir GIT_REPOSITORY file://{self.folder}/weir.git GIT_TAG main)",
-                                "FetchContent_MakeAvailable(weir)", PLAIN_PROGRAM, prefix=""),
-                  "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON",
-                  "-DCMAKE_DISABLE_FIND_PACKAGE_CURL=ON")
+        self.environment.update(GIT_CONFIG_COUNT="1", GIT_CONFIG_KEY_0=f"url.file://{self.folder}/weir.git.insteadOf",
+                                GIT_CONFIG_VALUE_0="file:///path/to/weir", GIT_ALLOW_PROTOCOL="file")
+        (self.folder / "CMakeLists.txt").write_text(
+            re.sub(r"find_package.*\n", recipe("FetchContent", "cmake"), recipe("find_package", "cmake")))
+        configure, build = recipe("find_package", "sh").splitlines()
+        self.shell(configure)
 
-    def test_only_the_libraries_are_built(self):
-        libraries = "|".join([*COMPONENTS, "weir"])
-        for entry in json.loads((self.folder / "build/compile_commands.json").read_text()):
-            self.assertRegex(entry["command"], rf"CMakeFiles/(count_words|weir_({libraries})\w*)\.dir/")
+        link = self.planned_commands()[-1]
+        linked = set(re.findall(r"libweir_(\w+)\.a", link))
+        self.assertEqual(self.compiled_targets(), {"my_app", *linked})
+        self.assertEqual(linked & {"testing", "s3", "registry_client", "export_postgres"}, set())
+        if os.environ.get("WEIR_TEST_FULL"):
+            self.shell(build)
+        else:
+            self.link_what_is_already_compiled(link)
+        self.assert_counts_words("build/my_app", BUILD / "bin/weir")
 
-    @unittest.skipUnless(os.environ.get("WEIR_TEST_FULL"), "compiles the libraries again")
-    def test_the_readme_program_counts_words(self):
-        self.assert_counts_words(BUILD / "bin/weir")
+    def link_what_is_already_compiled(self, link):
+        """The main build has the same object files, but divides the library cli in two."""
+        [program] = BUILD.glob("apps/CMakeFiles/count_words.dir/**/count_words.cc.o")
+        [runtime] = PREFIX.rglob("libweir_runtime.a")
+        link = link.replace("CMakeFiles/my_app.dir/main.cc.o", str(program))
+        link = link.replace("libweir_cli.a", "libweir_cli.a _deps/weir-build/libweir_cli_base.a")
+        self.shell("cd build\n" + link.replace("_deps/weir-build", str(runtime.parent)))
