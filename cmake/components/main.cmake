@@ -13,7 +13,6 @@ else()
   weir_library(cli DEPENDS weir export SOURCES ${cli_sources} BASE_DIR apps/lib/main/include
     LINK_PRIVATE weir::console ZLIB::ZLIB zstd::libzstd_shared LibLZMA::LibLZMA BZip2::BZip2
     $<BUILD_INTERFACE:CLI11::CLI11>)
-  target_include_directories(weir_cli PRIVATE apps/lib/main/include)
 endif()
 file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
 weir_library(main DEPENDS weir SOURCES ${main_sources}
