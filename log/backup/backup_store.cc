@@ -114,12 +114,16 @@ Status BackupStore::commit(const BackupManifest& manifest) const {
   const std::string text = encode_backup_manifest(manifest);
   WEIR_TRY(with_backoff(options_, [&]() -> Status {
     const Result<std::string> put = store_.put(key, text, PutCondition::if_absent());
-    if (put.ok() || put.error().code() != Errc::kExists) {
+    if (!put.ok() && put.error().code() != Errc::kExists) {
       return put.status();
     }
-    // It may be this backup's, from a request whose reply was lost.
-    WEIR_TRY_ASSIGN(const StoredObject present, store_.get(key));
-    return present.bytes == text ? Status() : Status(overtaken);
+    // A refusal may follow a request of this backup whose reply was lost. A success may have been
+    // overwritten, if the store's conditions are not atomic and the probe missed that.
+    const Result<StoredObject> present = store_.get(key);
+    if (!present.ok() && present.error().code() != Errc::kNotFound) {
+      return present.status();
+    }
+    return present.ok() && present->bytes == text ? Status() : Status(overtaken);
   }));
   // The key was also free if later backups have removed another one with this id, and with it the
   // objects of this one.

@@ -54,12 +54,38 @@ TEST(S3Store, DoesNotTakeItsOwnWriteForAnotherWriters) {
   EXPECT_THAT(server.requests()[0], AllOf(HasSubstr("if-match: \"a\""), HasSubstr("content-md5")));
 }
 
+// Runs the probe against a server that answers with these statuses. For each condition, there are
+// four concurrent writes and a later one. The last request removes the object.
+std::string probe_outcome(const std::vector<int>& statuses) {
+  std::vector<std::string> replies;
+  replies.reserve(statuses.size());
+  for (const int status : statuses) {
+    replies.push_back(reply(status, "", "Connection: close\r\n"));
+  }
+  const ScriptedServer server(replies);
+  Rng rng(1);
+  const Status checked = check_conditional_writes(*connect_to(server.url() + "&attempts=1"), rng);
+  EXPECT_EQ(server.requests().size(), statuses.size());
+  return checked.ok() ? "OK" : checked.error().message();
+}
+
 // Google Cloud Storage applies ETag conditions only to reads.
 TEST(S3Store, IsRefusedForWritingIfTheServerIgnoresConditions) {
-  const ScriptedServer server({reply(200), reply(200), reply(204)});
-  Rng rng(1);
-  EXPECT_THAT(check_conditional_writes(*connect_to(server.url()), rng).error().message(),
-              HasSubstr("ignores If-None-Match"));
+  EXPECT_THAT(probe_outcome({200, 200, 200, 200, 200, 204}),
+              HasSubstr("ignores If-None-Match on writes"));
+}
+
+// SeaweedFS 4.16 checks a condition before it receives the object.
+TEST(S3Store, IsRefusedForWritingIfConcurrentWritesPassOneCondition) {
+  EXPECT_THAT(probe_outcome({200, 412, 200, 412, 412, 204}),
+              HasSubstr("ignores If-None-Match on concurrent writes"));
+  EXPECT_THAT(probe_outcome({200, 412, 412, 412, 412, 412, 200, 200, 412, 412, 204}),
+              HasSubstr("ignores If-Match on concurrent writes"));
+}
+
+TEST(S3Store, IsAcceptedForWritingIfOneOfConcurrentWritesSucceeds) {
+  EXPECT_EQ(probe_outcome({412, 200, 429, 412, 412, 503, 412, 412, 200, 412, 204}), "OK");
+  EXPECT_THAT(probe_outcome({412, 503, 412, 412}), HasSubstr("try again later"));
 }
 
 TEST(S3Store, GivesUpOnASilentServerAndCanBeCancelled) {

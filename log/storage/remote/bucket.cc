@@ -6,28 +6,65 @@
 
 #include <fmt/core.h>
 
+#include <future>
+#include <vector>
+
 namespace weir::log {
 namespace {
 
-// `refusal` is the error that the write must give.
-Status expect_refused_write(const ObjectStore& store, const Result<std::string>& written,
-                            Errc refusal, std::string_view header) {
-  if (!written.ok()) {
-    return written.error().code() == refusal ? Status() : written.status();
+// Sends different bytes under one condition at the same time. Returns the versions of the writes
+// that succeeded, of which there is at least one.
+Result<std::vector<std::string>> race_writes(ObjectStore& store, const std::string& key,
+                                             const PutCondition& condition, Errc refusal) {
+  // Weir's other stores check and write under one lock, and simulations use them on one thread.
+  const std::size_t writers = store.url().starts_with("s3://") ? 4 : 1;
+  std::vector<std::future<Result<std::string>>> writes;
+  writes.reserve(writers);
+  for (std::size_t i = 0; i < writers; ++i) {
+    writes.push_back(std::async(writers > 1 ? std::launch::async : std::launch::deferred, [&, i] {
+      return store.put(key, fmt::format("{} {}", i, condition.version), condition);
+    }));
+  }
+  std::vector<std::string> versions;
+  Status failure;
+  for (std::future<Result<std::string>>& write : writes) {
+    Result<std::string> written = write.get();
+    if (written.ok()) {
+      versions.push_back(*std::move(written));
+    } else if (failure.ok() || failure.error().code() == refusal) {
+      failure = written.status();
+    }
+  }
+  // A server may also answer the losers with a conflict or by throttling.
+  if (versions.empty()) {
+    return failure.error();
+  }
+  return versions;
+}
+
+// `condition` must admit one write, and fail every other with `refusal`. Returns the new version.
+Result<std::string> probe_condition(ObjectStore& store, const std::string& key,
+                                    const PutCondition& condition, Errc refusal,
+                                    std::string_view header) {
+  WEIR_TRY_ASSIGN(const auto versions, race_writes(store, key, condition, refusal));
+  const Result<std::string> late = store.put(key, "late", condition);
+  if (!late.ok() && late.error().code() != refusal) {
+    return late.error();
+  }
+  if (!late.ok() && versions.size() == 1) {
+    return versions.front();
   }
   return Error(Errc::kUnsupported,
-               fmt::format("{} ignores {} on writes, so two writers could overwrite each other's "
+               fmt::format("{} ignores {} on {}writes, so two writers could overwrite each other's "
                            "data; use a store that enforces conditional writes",
-                           store.url(), header));
+                           store.url(), header, late.ok() ? "" : "concurrent "));
 }
 
 Status probe_conditions(ObjectStore& store, const std::string& key) {
-  WEIR_TRY_ASSIGN(const std::string first, store.put(key, "1", PutCondition::if_absent()));
-  WEIR_TRY(expect_refused_write(store, store.put(key, "2", PutCondition::if_absent()),
-                                Errc::kExists, "If-None-Match"));
-  WEIR_TRY(store.put(key, "3", PutCondition::if_version(first)));
-  return expect_refused_write(store, store.put(key, "4", PutCondition::if_version(first)),
-                              Errc::kFenced, "If-Match");
+  WEIR_TRY_ASSIGN(const std::string first, probe_condition(store, key, PutCondition::if_absent(),
+                                                           Errc::kExists, "If-None-Match"));
+  return probe_condition(store, key, PutCondition::if_version(first), Errc::kFenced, "If-Match")
+      .status();
 }
 
 Status check_bucket_owner(const ObjectStore& store, const std::optional<std::string>& owner,

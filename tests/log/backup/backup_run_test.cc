@@ -389,6 +389,22 @@ TEST_F(BackupRun, LosesToABackupThatFinishesFirst) {
   }
 }
 
+// A store whose conditions are not atomic accepts both manifests, and keeps the later one.
+TEST_F(BackupRun, RemovesNothingIfItsManifestWasOverwritten) {
+  append(kEvents, 30);
+  ASSERT_TRUE(succeeds(back_up().status()));
+  replace_everything();
+  const std::string contested = backup_manifest_key(2);
+  bucket.set_fault_hook([&](MemoryBucket::Operation /*operation*/, const std::string& /*key*/) {
+    if (bucket.objects().contains(contested)) {
+      bucket.set_object(contested, "the manifest of another backup");
+    }
+    return MemoryBucket::Fault::kNone;
+  });
+  EXPECT_TRUE(fails_with(back_up(1), Errc::kExists, "another backup"));
+  EXPECT_EQ(bucket.calls(MemoryBucket::Operation::kRemove), 0U);
+}
+
 TEST_F(BackupRun, SurvivesACrashAtEveryStepOfTheBackupAndThePruning) {
   using Fault = MemoryBucket::Fault;
   for (int i = 0; i < 2; ++i) {
