@@ -23,7 +23,7 @@ Sections parse_sections(std::string_view text) {
     const std::string_view raw = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(text.size(), raw.size() + 1));
     const std::string line(weir::internal::trimmed(raw, kProfileBlanks));
-    const std::size_t equals = line.find('=');
+    const std::size_t equals = line.find_first_of("=:");
     if (line.starts_with('[')) {
       section = weir::internal::trimmed(line.substr(1, line.find(']') - 1), kProfileBlanks);
       sections.try_emplace(section);
@@ -65,6 +65,34 @@ Result<Sections> read_sections(const ObjectStoreOptions& options, const std::str
   return parse_sections(*text);
 }
 
+// Removes quotes and escapes as a shell does, and leaves one space between words.
+std::string unquoted_heading(std::string_view heading) {
+  std::string plain;
+  char quote = 0;
+  for (std::size_t i = 0; i < heading.size(); ++i) {
+    const char c = heading[i];
+    const char next = i + 1 < heading.size() ? heading[i + 1] : c;
+    if (c == '\\' && (quote == 0 || (quote == '"' && (next == '"' || next == '\\')))) {
+      plain += next;
+      ++i;
+    } else if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
+      quote = quote == 0 ? c : '\0';
+    } else if (quote != 0 || (c != ' ' && c != '\t')) {
+      plain += c;
+    } else if (next != ' ' && next != '\t') {
+      plain += ' ';
+    }
+  }
+  return plain;
+}
+
+// In the config file, [profile "my prod"] is the section `profile my prod`.
+void add_unquoted_sections(Sections& config) {
+  for (auto& [heading, fields] : Sections(config)) {
+    config[unquoted_heading(heading)].merge(fields);
+  }
+}
+
 }  // namespace
 
 std::string variable(const ObjectStoreOptions& options, const std::string& name) {
@@ -90,14 +118,13 @@ std::string lower_case(std::string_view text) {
 
 Result<AwsProfile> AwsProfile::read(const ObjectStoreOptions& options,
                                     const std::string& requested) {
-  AwsProfile profile{.name = requested.empty() ? variable(options, "AWS_PROFILE") : requested,
+  AwsProfile profile{.name = first_of({requested, variable(options, "AWS_PROFILE"),
+                                       variable(options, "AWS_DEFAULT_PROFILE"), "default"}),
                      .was_requested = !requested.empty()};
-  if (profile.name.empty()) {
-    profile.name = "default";
-  }
   WEIR_TRY_ASSIGN(Sections keys,
                   read_sections(options, "AWS_SHARED_CREDENTIALS_FILE", "credentials"));
   WEIR_TRY_ASSIGN(Sections config, read_sections(options, "AWS_CONFIG_FILE", "config"));
+  add_unquoted_sections(config);
   const std::string section = "profile " + profile.name;
   if (profile.name != "default" && !keys.contains(profile.name) && !config.contains(section)) {
     return Error(Errc::kInvalidConfig,

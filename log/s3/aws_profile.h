@@ -24,7 +24,7 @@ struct AwsProfile {
   bool was_requested = false;  // by the URL; its keys then take precedence over the environment's
   Fields values = {};          // keys are in lower case; a nested one is like "s3.addressing_style"
 
-  // `requested` is empty for AWS_PROFILE or "default".
+  // `requested` is empty for AWS_PROFILE, AWS_DEFAULT_PROFILE or "default".
   // Errors: kInvalidConfig if a file is unreadable or a profile other than "default" is missing.
   static Result<AwsProfile> read(const ObjectStoreOptions& options, const std::string& requested);
   std::string value(const std::string& key) const;

@@ -46,9 +46,12 @@ Result<S3Response> S3Client::call(const S3Request& request) {
     is_uncertain = is_uncertain || error.code() == Errc::kTimedOut;
     const bool has_time =
         attempts == 1 || system_clock().monotonic() - start < config_.origin.timeout;
-    const bool may_pass =
-        is_retriable(error.code()) || (error.code() == Errc::kUnauthorized && credentials.ok() &&
-                                       credentials_.replace(*credentials));
+    // STS also refuses a valid token at times, with InvalidIdentityToken. If that lasts, the error
+    // remains a refusal, for which no caller waits.
+    const bool is_from_sts = config_.credentials.kind == CredentialSource::Kind::kWebIdentity;
+    const bool may_pass = is_retriable(error.code()) ||
+                          (error.code() == Errc::kUnauthorized &&
+                           (credentials.ok() ? credentials_.replace(*credentials) : is_from_sts));
     if (may_pass && has_time && attempts < config_.attempts && !request.is_cleanup) {
       pool_.pause(backoff(attempts));
       continue;

@@ -251,10 +251,19 @@ TEST_F(S3Credentials, ComeFromAWebIdentity) {
   EXPECT_THAT(issuer_->last_body(), EndsWith("=rotated"));
 }
 
-TEST_F(S3Credentials, NameTheFaultOfAWebIdentity) {
-  serve({sts_error(400, "InvalidIdentityToken", "hunter2 is wrong"), reply(404, "<html/>")});
+TEST_F(S3Credentials, AreRequestedAgainIfStsRefusesTheToken) {
+  serve({sts_error(400, "InvalidIdentityToken"), sts_reply("one")});
   use_web_identity();
+  write("/token", "valid");
   open();
+  EXPECT_THAT(request(), is_signed_by("one"));
+}
+
+TEST_F(S3Credentials, NameTheFaultOfAWebIdentity) {
+  const std::string invalid = sts_error(400, "InvalidIdentityToken", "hunter2 is wrong");
+  serve({invalid, invalid, reply(404, "<html/>")});
+  use_web_identity();
+  open("&attempts=2");
   EXPECT_THAT(failure().message(), AllOf(HasSubstr("/token"), HasSubstr("check the token file")));
   write("/token", "hunter2");
   const Error refused = failure();

@@ -122,6 +122,30 @@ TEST_F(S3Settings, ComeFromProfiles) {
   EXPECT_THAT(read("s3://b?profile=typo").error().message(), HasSubstr("\"typo\" is in neither"));
 }
 
+TEST_F(S3Settings, ComeFromTheProfileThatTheAwsCliChooses) {
+  write("config", "[default]\nregion=r1\n[profile prod]\nregion=r2\n[profile test]\nregion=r3\n");
+  environment_["AWS_DEFAULT_PROFILE"] = "prod";
+  EXPECT_EQ(read("s3://b")->region, "r2");
+  environment_["AWS_PROFILE"] = "test";
+  EXPECT_EQ(read("s3://b")->region, "r3");
+  EXPECT_EQ(read("s3://b?profile=default")->region, "r1");
+}
+
+// botocore reads each of these headings in the same way, except that it skips the last.
+TEST_F(S3Settings, ComeFromSectionsWithQuotedNames) {
+  const Fields names = {
+      {R"(profile "my prod")", "my prod"}, {R"(profile 'a  "b"')", R"(a  "b")"},
+      {R"(profile my\ prod)", "my prod"},  {R"(profile "a\"b\c")", R"(a"b\c)"},
+      {"profile \t prod", "prod"},         {"profile o'neil's pc", "o'neil's pc"}};
+  for (const auto& [heading, name] : names) {
+    write("config", "[" + heading +
+                        "]\nservices: my s3\n[services 'my s3']\ns3 =\n"
+                        "  endpoint_url = http://localhost:1\n");
+    environment_["AWS_PROFILE"] = name;
+    EXPECT_EQ(address("s3://b"), "http://localhost:1/b/") << heading;
+  }
+}
+
 TEST_F(S3Settings, AreRefusedWithoutRepeatingASecret) {
   for (const char* url :
        {"s3://", "s3://key:hunter2@b/p", "s3://b?secret=hunter2", "s3://b?hunter2", "s3://b/a/../c",
