@@ -39,7 +39,14 @@ class JsonSchemaBundle::Builder {
   Status run(const json& schema, SchemaSources references) {
     WEIR_TRY_ASSIGN(const JsonSchemaPlace root, resources_.load(schema, references));
     WEIR_TRY_ASSIGN(bundle_.root_, build({root, &scopes_.emplace_back(), 0}));
+    std::map<const Node*, int> uses;
     for (const Node& node : bundle_.nodes_) {
+      for (const Node* child : node.children) {
+        ++uses[child];
+      }
+    }
+    for (Node& node : bundle_.nodes_) {
+      node.is_shared = uses[&node] > 1;
       WEIR_TRY(check_cycles(node, 0));
       if (bundle_.defect_.empty()) {
         bundle_.defect_ = node.defect;
@@ -263,8 +270,8 @@ class JsonSchemaBundle::Builder {
   const JsonPattern* add_pattern(Node& node, const std::string& source) {
     const JsonPattern& pattern = bundle_.patterns_.try_emplace(source, source).first->second;
     if (!pattern.defect().empty()) {
-      node.defect = fmt::format("the pattern {} is not supported: {}; use the syntax of ECMA-262",
-                                source.substr(0, 200), pattern.defect());
+      node.defect = fmt::format("the pattern {} is not supported: {}", source.substr(0, 200),
+                                pattern.defect());
     }
     return &pattern;
   }

@@ -111,6 +111,8 @@ struct JsonSchemaNode {
   // signature is empty if there are no keywords.
   std::string signature;
   List children;
+  // Whether several keywords refer to it, so that it can be applied to one value repeatedly.
+  bool is_shared = false;
 };
 
 // The schemas that can apply to the same value as `node`, apart from `negated`.

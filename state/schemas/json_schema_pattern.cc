@@ -23,6 +23,24 @@ std::string pcre_error_text(int code) {
   return reinterpret_cast<const char*>(text.data());
 }
 
+// A pattern that exceeds a limit of PCRE2 can be valid in ECMA-262.
+std::string describe_pattern_error(int code) {
+  const std::string cause = pcre_error_text(code);
+  switch (code) {
+    case PCRE2_ERROR_QUANTIFIER_TOO_BIG:
+      return "it has a count above 65535; limit the length with minLength and maxLength instead";
+    case PCRE2_ERROR_PATTERN_TOO_LARGE:
+      return "it compiles to more than 64 KiB, with a copy of a group for each repetition; replace "
+             "large counts with * or +, and limit the length with minLength and maxLength";
+    case PCRE2_ERROR_PARENTHESES_NEST_TOO_DEEP:
+      return cause + "; use fewer levels of groups";
+    default:  // the codes for a lookbehind depend on the version of PCRE2
+      return cause + (cause.find("lookbehind") != std::string::npos
+                          ? "; give each lookbehind a short, fixed length"
+                          : "; use the syntax of ECMA-262");
+  }
+}
+
 // The memory and the limits of searches.
 class PatternSearcher {
  public:
@@ -83,7 +101,7 @@ JsonPattern::JsonPattern(std::string source)
                             PCRE2_UTF | PCRE2_DOLLAR_ENDONLY | PCRE2_MATCH_UNSET_BACKREF, &error,
                             &offset, context.get()));
   if (code_ == nullptr) {
-    defect_ = pcre_error_text(error);
+    defect_ = describe_pattern_error(error);
   }
 }
 

@@ -21,7 +21,7 @@ class JsonPattern {
   explicit JsonPattern(std::string source);
 
   const std::string& source() const { return source_; }
-  // Why the pattern is invalid or not supported; empty if it can be used.
+  // Why the pattern is invalid or not supported, and the remedy; empty if it can be used.
   const std::string& defect() const { return defect_; }
 
   // Whether the pattern occurs in `text`.

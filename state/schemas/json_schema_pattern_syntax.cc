@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::string_view kEveryCodePoint = R"(\x{0}-\x{10ffff})";
 constexpr std::string_view kDecimalDigits = "0123456789";
+constexpr std::string_view kBackreferenceRemedy =
+    "refer only to an earlier group that is not repeated";
 
 // The contents of a class for each class escape. PCRE2 has other white space.
 constexpr std::pair<char, std::string_view> kEcmaClassEscapes[] = {
@@ -52,7 +54,7 @@ class EcmaTranslator {
     }
     // ECMA-262 clears a capture in each repetition, and PCRE2 does not.
     if (std::ranges::any_of(captures_, [](const Capture& c) { return c.is_used && c.repeats; })) {
-      return refuse("a backreference to a repeated group");
+      return refuse("a backreference to a repeated group", kBackreferenceRemedy);
     }
     return std::move(out_);
   }
@@ -74,8 +76,9 @@ class EcmaTranslator {
     bool captures = false;
   };
 
-  static Error refuse(std::string_view what) {
-    return Error(Errc::kUnsupported, fmt::format("it has {}", what));
+  static Error refuse(std::string_view what,
+                      std::string_view remedy = "use the syntax of ECMA-262") {
+    return Error(Errc::kUnsupported, fmt::format("it has {}; {}", what, remedy));
   }
   static Atom code_point(std::uint32_t value) { return {fmt::format("\\x{{{:x}}}", value)}; }
 
@@ -185,7 +188,7 @@ class EcmaTranslator {
       number = parse_number(take(rest_.find_first_not_of(kDecimalDigits)), 10).value_or(0);
     }
     if (number == 0 || number > captures_.size() || !captures_[number - 1].is_closed) {
-      return refuse("a backreference that names no earlier group");
+      return refuse("a backreference that names no earlier group", kBackreferenceRemedy);
     }
     captures_[number - 1].is_used = true;
     out_ += fmt::format("\\g{{{}}}", number);
@@ -317,7 +320,8 @@ Result<std::string> ecma_pattern_to_pcre(std::string_view pattern) {
   // PCRE2 compiles a pattern into at most 64 KiB.
   constexpr std::size_t kPatternBytesMax = 64 << 10;
   if (pattern.size() > kPatternBytesMax) {
-    return Error(Errc::kUnsupported, "it is too long");
+    return Error(Errc::kUnsupported,
+                 "it is longer than 64 KiB; divide it among the schemas of an anyOf, or use enum");
   }
   return EcmaTranslator(pattern).run();
 }

@@ -13,6 +13,16 @@ using nlohmann::json;
 constexpr int kValidationDepthMax = 1200;
 constexpr std::size_t kValidationStepsMax = 4'000'000;
 constexpr std::size_t kValidationStepsPerValue = 1000;
+// A check with fewer steps is cheaper to repeat than to remember.
+constexpr std::size_t kRememberedStepsMin = 16;
+// At this number, all verdicts are forgotten.
+constexpr std::size_t kRememberedVerdictsMax = 200'000;
+
+void add_evaluated(const std::vector<bool>& found, std::vector<bool>* evaluated) {
+  for (std::size_t i = 0; evaluated != nullptr && i < found.size(); ++i) {
+    (*evaluated)[i] = (*evaluated)[i] || found[i];
+  }
+}
 
 std::size_t count_json_values(const json& value) {
   std::size_t count = 1;
@@ -85,6 +95,7 @@ std::string describe_json_bound(std::string_view comparison, long double value) 
 Result<bool> JsonSchemaValidator::accepts(const Node& schema, const json& value) {
   document_ = &value;
   const bool is_valid = check(schema, value, nullptr);
+  verdicts_.clear();
   if (!stop_reason_.empty()) {
     return Error(Errc::kInvalidArgument,
                  "cannot validate the JSON: " + std::exchange(stop_reason_, {}));
@@ -140,6 +151,32 @@ bool JsonSchemaValidator::check(const Node& schema, const json& value, Evaluated
   if (!can_continue(schema)) {
     return false;
   }
+  return schema.is_shared && value.is_structured() ? check_once(schema, value, evaluated)
+                                                   : check_anew(schema, value, evaluated);
+}
+
+bool JsonSchemaValidator::check_once(const Node& schema, const json& value, Evaluated* evaluated) {
+  const Question question(&schema, &value, evaluated != nullptr);
+  if (const auto known = verdicts_.find(question); known != verdicts_.end()) {
+    violation_ = known->second.violation;
+    steps_ += known->second.evaluated.size() / 16;
+    add_evaluated(known->second.evaluated, evaluated);
+    return known->second.is_valid;
+  }
+  const std::size_t steps_before = steps_;
+  Evaluated own(evaluated != nullptr ? value.size() : 0);
+  const bool is_valid = check_anew(schema, value, evaluated != nullptr ? &own : nullptr);
+  add_evaluated(own, evaluated);
+  if (steps_ - steps_before >= kRememberedStepsMin) {
+    if (verdicts_.size() == kRememberedVerdictsMax) {
+      verdicts_.clear();
+    }
+    verdicts_.emplace(question, Verdict{is_valid, violation_, std::move(own)});
+  }
+  return is_valid;
+}
+
+bool JsonSchemaValidator::check_anew(const Node& schema, const json& value, Evaluated* evaluated) {
   const Node* const rest = value.is_object()  ? schema.unevaluated_properties
                            : value.is_array() ? schema.unevaluated_items
                                               : nullptr;

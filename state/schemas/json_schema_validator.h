@@ -2,10 +2,16 @@
 
 #include "state/schemas/json_schema_node.h"
 
+#include <tuple>
+
 namespace weir::state {
 
 // Checks values against schemas. All calls on one object share a limit of steps, which grows with
 // the size of the value; the depth has a limit too.
+//
+// Alternatives that share a schema for an object or an array do not repeat its check. Otherwise a
+// recursive schema would take exponential time whenever an alternative fails only after it has
+// descended.
 class JsonSchemaValidator {
  public:
   // Errors: kInvalidArgument at a limit or at a node with a defect.
@@ -26,7 +32,17 @@ class JsonSchemaValidator {
     std::string_view name;  // of the member that it concerns
   };
 
+  struct Verdict {
+    bool is_valid = false;
+    Violation violation;
+    Evaluated evaluated;
+  };
+  // The last element tells whether the verdict must have `evaluated`.
+  using Question = std::tuple<const Node*, const nlohmann::json*, bool>;
+
   bool check(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
+  bool check_once(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
+  bool check_anew(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
   bool check_keywords(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
   bool check_number(const Node& schema, const nlohmann::json& value);
   bool check_string(const Node& schema, const nlohmann::json& value);
@@ -46,6 +62,7 @@ class JsonSchemaValidator {
   std::string describe_violation() const;
 
   const nlohmann::json* document_ = nullptr;
+  std::map<Question, Verdict> verdicts_;  // about parts of `document_`
   Violation violation_;
   std::string stop_reason_;  // if it is set, the results of check() mean nothing
   std::size_t steps_ = 0;

@@ -171,6 +171,66 @@ TEST(JsonValidation, LooksInTheWholeDocumentIfAnEmbeddedSchemaLacksTheTarget) {
   expect_verdicts(*schema, json::parse("[[[null]]]"), json::parse("[[[1]]]"));
 }
 
+// In each form, an alternative checks all of `content` before it sees that `type` is not its own.
+TEST(JsonValidation, ChecksARecursiveMemberOnceForAllAlternatives) {
+  const auto chain = [](const std::string& leaf) {
+    json node = json::parse(leaf);
+    for (int depth = 0; depth < 60; ++depth) {
+      node = {{"type", depth % 10}, {"content", json::array({node})}};
+    }
+    return node;
+  };
+  for (const std::string form :
+       {R"({"additionalProperties":false,
+            "properties":{"type":{"const":TAG},"content":{"items":{"$ref":"#"}}}})",
+        R"({"allOf":[{"$ref":"#/$defs/base"},{"properties":{"type":{"const":TAG}}}],
+            "unevaluatedProperties":false})",
+        R"({"properties":{"type":{"minimum":TAG,"maximum":TAG},
+            "content":{"items":{"$ref":"#","unevaluatedProperties":false}}}})"}) {
+    SCOPED_TRACE(form);
+    json schema = json::parse(R"({"$defs":{"base":{"properties":{
+                                  "content":{"items":{"$ref":"#"}}}}}})");
+    for (char tag = '0'; tag <= '9'; ++tag) {
+      std::string alternative = form;
+      for (std::size_t at = 0; (at = alternative.find("TAG")) != std::string::npos;) {
+        alternative.replace(at, 3, 1, tag);
+      }
+      schema["oneOf"].push_back(json::parse(alternative));
+    }
+    expect_verdicts(*parse(schema.dump()), json::array({chain(R"({"type":3})")}),
+                    json::array({chain(R"({"type":10})"), chain(R"({"type":3,"other":1})")}));
+  }
+  const std::string nested = std::string(250, '[') + std::string(250, ']');
+  EXPECT_EQ(
+      validate(*parse(R"({"items":{"$ref":"#"},"contains":{"$ref":"#"},"minContains":0})"), nested),
+      "OK");
+}
+
+TEST(JsonValidation, NamesTheCauseOfAVerdictThatItRemembers) {
+  const auto schema = parse(R"({"if":{"anyOf":[{"$ref":"#/$defs/numbers"},{"maxItems":0}]},
+      "else":{"$ref":"#/$defs/numbers"},"$defs":{"numbers":{"items":{"type":"number"}}}})");
+  json items(100, 1);
+  items.push_back("x");
+  EXPECT_THAT(validate(*schema, items.dump()), HasSubstr("at '/100': the type must be number"));
+}
+
+TEST(JsonValidation, NamesTheLimitThatAValidPatternExceeds) {
+  const std::pair<std::string, std::string> cases[] = {
+      {"^.{1,131072}$", "above 65535; limit the length with minLength and maxLength"},
+      {R"(^(.|\n){1,2000}$)", "replace large counts with * or +, and limit the length with"},
+      {std::string(70'000, 'a'), "longer than 64 KiB; divide it"},
+      {std::string(300, '(') + std::string(300, ')'), "nested; use fewer levels of groups"},
+      {"(?<=a+)b", "; give each lookbehind a short, fixed length"},
+      {R"((?:(a)|b)+\1)", "repeated group; refer only to an earlier group that is not repeated"},
+      {R"(\1(a))", "no earlier group; refer only to"},
+      {"(", "; use the syntax of ECMA-262"},
+      {R"(\h)", "; use the syntax of ECMA-262"}};
+  for (const auto& [pattern, advice] : cases) {
+    EXPECT_THAT(outcome(parse(json{{"pattern", pattern}}.dump())->check_defaults()),
+                HasSubstr(advice));
+  }
+}
+
 TEST(JsonValidation, ALimitIsAnErrorAndNotAVerdict) {
   // Under `not`, a limit that counted as a mismatch would accept the document.
   EXPECT_THAT(
@@ -182,9 +242,13 @@ TEST(JsonValidation, ALimitIsAnErrorAndNotAVerdict) {
                                   "items":{"$ref":"#"}}}}}}}})"),
                        nested),
               HasSubstr("nested too deeply"));
-  EXPECT_THAT(
-      validate(*parse(R"({"items":{"$ref":"#"},"contains":{"$ref":"#"},"minContains":0})"), nested),
-      HasSubstr("too many steps"));
+  // Each definition applies the next one twice.
+  json doubling = {{"not", {{"$ref", "#/$defs/0"}}}, {"$defs", {{"30", true}}}};
+  for (int i = 0; i < 30; ++i) {
+    const json next = {{"$ref", "#/$defs/" + std::to_string(i + 1)}};
+    doubling["$defs"][std::to_string(i)]["allOf"] = json::array({next, next});
+  }
+  EXPECT_THAT(validate(*parse(doubling.dump()), "1"), HasSubstr("too many steps"));
 }
 
 }  // namespace weir::json_validation_test
