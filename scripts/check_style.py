@@ -15,6 +15,18 @@ import wrap_markdown
 LIBRARIES = ("runtime", "log", "state", "operators")
 CODE = LIBRARIES + ("apps", "bench", "tests")
 LINES_MAX = 800
+DATA_MEMBERS_MAX = 30  # of a class; a struct of options can only grow, because it is part of the API
+# The classes that have more, with their present numbers. Split a class instead of raising its number.
+LARGE_CLASSES = {
+    ("log/storage/partition/local_partition.h", "LocalPartition"): 53,
+    ("log/storage/segment/segment.h", "Segment"): 31,
+    ("log/storage/wal/write_ahead_log.cc", "WriteAheadLog::Core"): 38,
+    ("operators/app/app_core.h", "AppCore"): 52,
+    ("operators/task/task.h", "Task"): 39,
+    ("runtime/lane/lane_shard.h", "LaneShard"): 32,
+    ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 47,
+    ("state/include/weir/state/key_value_store.h", "KeyValueStore"): 60,
+}
 SKIPPED_FOLDERS = {"data", "released", "__pycache__"}
 QUOTES_THE_RULES = ("scripts/check_style.py", "tests/scripts/")
 
@@ -80,6 +92,15 @@ CITATION = re.compile(
 PAGE = re.compile(r"(?<![\w/.-])docs/[\w/.-]+\.md\b")
 SHARED_MEMBER = re.compile(r"^\s+(mutable\s+)?(Mutex|CondVar|std::atomic<.*>|std::jthread|std::thread)\s+\w+_?\b.*;")
 LITERAL = re.compile(r'R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])+\'|//[^\n]*|/\*.*?\*/', re.DOTALL)
+DIRECTIVE = re.compile(r"^[ \t]*#(?:.*\\\n)*.*", re.MULTILINE)
+DECORATION = re.compile(r"\b(?:public|protected|private)\s*:|\[\[.*?\]\]|\b(?:WEIR_\w+|alignas|decltype)\([^()]*\)")
+TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>")
+CLASS_HEAD = re.compile(r"\s*(?:template\s*)?class\s+([\w:]+)(?:\s+final)?\s*(?::[^:].*)?", re.DOTALL)
+NO_DATA = re.compile(r"\b(?:static|using|typedef|friend|template|operator)\b|^\s*(?:(?:class|struct|enum)\b|$)")
+POINTER_DECLARATOR = re.compile(r"[^(]*\(\s*[\w:]*\*\s*\w+\)\s*\(")
+FURTHER_DECLARATOR = re.compile(r",\s*[*&]?\w+\s*(?=[=,{]|$)")
+# What can follow a block within a declaration. The body of a function or of a namespace ends it.
+CONTINUATION = re.compile(r"\s*[;,)({]")
 
 
 def tracked_files(root):
@@ -126,9 +147,60 @@ def check_header(path, text, code):
                 break
 
 
+def bare(declaration: str) -> str:
+    """Without access specifiers, attributes and template arguments."""
+    declaration, count = DECORATION.sub("", declaration), 1
+    while count:
+        declaration, count = TEMPLATE_ARGUMENTS.subn("", declaration)
+    return declaration
+
+
+def count_data_members(declaration: str) -> int:
+    """`declaration` has `{}` in place of each block."""
+    declaration = bare(declaration)
+    head = declaration.partition("=")[0]
+    if NO_DATA.search(head):
+        return 0
+    if "(" in head:
+        return 1 if POINTER_DECLARATOR.match(head) else 0
+    return 1 + len(FURTHER_DECLARATOR.findall(re.sub(r"(?s)\(.*\)", "", declaration)))
+
+
+def classes_in(code: str) -> Iterator[tuple[int, str, int]]:
+    """The line, the name and the number of non-static data members of each class."""
+    code = DIRECTIVE.sub(lambda found: "\n" * found.group().count("\n"), code)
+    blocks: list[tuple[str, int, list[str]]] = []  # for each open one: its head, its position, the outer statements
+    statements = [""]
+    for token in re.finditer(r"[{};]|[^{};]+", code):
+        if token.group() == "{":
+            blocks.append((statements[-1], token.start(), statements))
+            statements = [""]
+        elif token.group() == "}" and blocks:
+            head, start, outer = blocks.pop()
+            if "class" in head and (found := CLASS_HEAD.fullmatch(bare(head))):
+                yield code.count("\n", 0, start) + 1, found[1], sum(map(count_data_members, statements))
+            statements = outer
+            statements[-1] = head + "{}" if CONTINUATION.match(code, token.end()) else ""
+        elif token.group() == ";":
+            statements.append("")
+        else:
+            statements[-1] += token.group()
+
+
+def check_classes(path: pathlib.PurePosixPath, code: str) -> Iterator[tuple[int, str]]:
+    for line, name, members in classes_in(code) if "class" in code else ():
+        allowed = LARGE_CLASSES.get((str(path), name), DATA_MEMBERS_MAX)
+        if members > allowed:
+            yield line, f"{name} has {members} data members: the limit is {allowed}, move some to a class of their own"
+        elif members < allowed and allowed > DATA_MEMBERS_MAX:
+            action = "lower its number in" if members > DATA_MEMBERS_MAX else "remove it from"
+            yield line, f"{name} has only {members} data members: {action} LARGE_CLASSES of scripts/check_style.py"
+
+
 def check_code(path, text):
     code = code_only(text)
     yield from check_bans(path, code)
+    yield from check_classes(path, code)
     if path.suffix == ".h":
         yield from check_header(path, text, code)
     lines = text.count("\n")

@@ -4,11 +4,16 @@ import pathlib
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts"))
 
 import check_style  # noqa: E402
+
+
+def class_with(members, rest="", head="class Big"):
+    return f"int a;\n{head} {{\n{rest}\n" + "".join(f"  int m{i}_;\n" for i in range(members)) + "};\n"
 
 
 class CheckStyle(unittest.TestCase):
@@ -101,6 +106,41 @@ class CheckStyle(unittest.TestCase):
     def test_a_file_ends_at_800_lines(self):
         self.assert_allowed("log/x.cc", "int a;\n" * 800)
         self.assert_refused("log/x.cc", "int a;\n" * 801, 801, "limit is 800")
+
+    def test_a_class_has_at_most_30_data_members(self):
+        for head in ["class Big", "class A::Big final : public B<int>, C", "template <class T = int>\nclass Big",
+                     'class WEIR_CAPABILITY("x") Big', "class [[nodiscard]] Big"]:
+            self.assert_allowed("log/x.cc", class_with(30, head=head))
+            self.assert_refused("log/x.cc", class_with(31, head=head), 2 + head.count("\n"), "Big has 31 data members")
+        self.assert_refused("log/x.cc", f"namespace a {{ class Outer {{ {class_with(31)} }}; }}\n", 2, "limit is 30")
+        self.assert_allowed("log/x.cc", class_with(31, head="struct Options"))
+
+    def test_counts_each_form_of_data_member(self):
+        for count, text in [(1, "private: mutable std::map<int, std::function<void(int, int)>> a_;"),
+                            (1, "int a_ WEIR_GUARDED_BY(mutex_) = f(b, c, d);"), (1, "std::atomic<int> a_{0};"),
+                            (1, "void f() const { int b; }\nconst B& a_;"), (1, "void (*a_)(int, int) = nullptr;"),
+                            (1, "alignas(64) char a_[4] = {1, 2};"), (1, "F a_ = [] { return 1; };"),
+                            (1, "#if A\nbool a_ : 1;\n#endif"), (3, "int a_ = 0, *b_, c_{1};")]:
+            self.assert_allowed("log/x.cc", class_with(30 - count, text))
+            self.assert_refused("log/x.cc", class_with(31 - count, text), 2, "has 31 data members")
+
+    def test_other_declarations_are_no_data_members(self):
+        self.assert_allowed("log/x.cc", class_with(30, """
+            public: Big(int a, B b = {}) : a_{a}, b_(b) { int c; }
+            virtual ~Big() = default; Big& operator=(const Big&) = delete; bool operator<(const Big&) const;
+            std::pair<int, int> f(int a = 1) const WEIR_REQUIRES(mutex_); virtual void g() = 0;
+            template <class T> void h(T t) { for (;;) {} }
+            static constexpr int kA = 1; using B = int; friend class C; class D; enum class E { kA, kB };
+            struct F { int a; int b; };  // int c;
+            """))
+
+    def test_a_listed_class_has_exactly_its_number_of_data_members(self):
+        with mock.patch.dict(check_style.LARGE_CLASSES, {("log/x.cc", "Big"): 40}):
+            self.assert_allowed("log/x.cc", class_with(40))
+            self.assert_refused("log/x.cc", class_with(41), 2, "limit is 40")
+            self.assert_refused("log/x.cc", class_with(39), 2, "lower its number")
+            self.assert_refused("log/x.cc", class_with(30), 2, "remove it")
+            self.assert_refused("log/y.cc", class_with(40), 2, "limit is 30")
 
     def test_a_page_has_one_title(self):
         self.assert_allowed("docs/x.md", "# A\n\n```sh\n# no title\n```\n\n## B\n")
