@@ -152,7 +152,7 @@ bool JsonSchemaValidator::check(const Node& schema, const json& value, Evaluated
     return false;
   }
   return schema.is_shared && value.is_structured() ? check_once(schema, value, evaluated)
-                                                   : check_anew(schema, value, evaluated);
+                                                   : check_fully(schema, value, evaluated);
 }
 
 bool JsonSchemaValidator::check_once(const Node& schema, const json& value, Evaluated* evaluated) {
@@ -165,7 +165,7 @@ bool JsonSchemaValidator::check_once(const Node& schema, const json& value, Eval
   }
   const std::size_t steps_before = steps_;
   Evaluated own(evaluated != nullptr ? value.size() : 0);
-  const bool is_valid = check_anew(schema, value, evaluated != nullptr ? &own : nullptr);
+  const bool is_valid = check_fully(schema, value, evaluated != nullptr ? &own : nullptr);
   add_evaluated(own, evaluated);
   if (steps_ - steps_before >= kRememberedStepsMin) {
     if (verdicts_.size() == kRememberedVerdictsMax) {
@@ -176,7 +176,7 @@ bool JsonSchemaValidator::check_once(const Node& schema, const json& value, Eval
   return is_valid;
 }
 
-bool JsonSchemaValidator::check_anew(const Node& schema, const json& value, Evaluated* evaluated) {
+bool JsonSchemaValidator::check_fully(const Node& schema, const json& value, Evaluated* evaluated) {
   const Node* const rest = value.is_object()  ? schema.unevaluated_properties
                            : value.is_array() ? schema.unevaluated_items
                                               : nullptr;

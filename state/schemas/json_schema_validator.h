@@ -42,7 +42,7 @@ class JsonSchemaValidator {
 
   bool check(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
   bool check_once(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
-  bool check_anew(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
+  bool check_fully(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
   bool check_keywords(const Node& schema, const nlohmann::json& value, Evaluated* evaluated);
   bool check_number(const Node& schema, const nlohmann::json& value);
   bool check_string(const Node& schema, const nlohmann::json& value);

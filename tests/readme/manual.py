@@ -26,7 +26,7 @@ def manual_pages() -> list[pathlib.Path]:
 
 
 def all_pages() -> list[pathlib.Path]:
-    nested = [page for folder in ("docs", "bench", "tests") for page in (ROOT / folder).rglob("*.md")]
+    nested = [page for folder in ("docs", "apps", "bench", "tests") for page in (ROOT / folder).rglob("*.md")]
     return sorted([*ROOT.glob("*.md"), *nested])
 
 
