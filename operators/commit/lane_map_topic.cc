@@ -1,7 +1,8 @@
 #include "operators/commit/lane_map_topic.h"
 
+#include "operators/commit/redriven_letters.h"
+
 #include <weir/runtime/crc32c.h>
-#include <weir/runtime/internal/partition_scanner.h>
 #include <weir/runtime/lane_map.h>
 
 #include <fmt/core.h>
@@ -26,14 +27,12 @@ Result<std::optional<std::string>> last_map(Backend& log, const TopicPartition& 
                  fmt::format("cannot read the lane map in {} yet", maps.to_string()));
   }
   std::optional<std::string> found;
-  const auto keep = [&found](const RecordView& record) {
-    found = record.value.view_or_empty();
-    return true;
-  };
   for (std::int64_t back = kLookBack; !found.has_value(); back *= kLookBackGrowth) {
     const Offset from = std::max(at.log_start, at.high_watermark.plus(-back));
-    Offset next = from;
-    WEIR_TRY(PartitionScanner::strict(log).scan(maps, next, at.high_watermark, keep));
+    WEIR_TRY(read_range(log, maps, from, at.high_watermark, [&](const RecordView& record) {
+      found = record.value.view_or_empty();
+      return Status();
+    }));
     if (from == at.log_start) {
       break;
     }

@@ -1,6 +1,6 @@
 #include "operators/commit/log_scan.h"
 
-#include <weir/runtime/internal/partition_scanner.h>
+#include <fmt/core.h>
 
 #include <algorithm>
 #include <chrono>
@@ -9,10 +9,27 @@
 namespace weir::internal {
 namespace {
 
-constexpr Duration kScanStallMax = std::chrono::seconds(30);
+constexpr Duration kScanPoll = std::chrono::seconds(1);
+constexpr int kScanStallsMax = 30;
 
 Result<bool> stop_at_first(PartitionId /*partition*/, const RecordView& /*record*/) {
   return false;
+}
+
+Result<bool> visit_blocks(const std::vector<RecordBlock>& blocks, PartitionId partition, Offset end,
+                          const RecordVisitor& visit) {
+  for (const RecordBlock& block : blocks) {
+    WEIR_TRY(block.status);
+    for (const RecordView& record : block.records) {
+      if (record.offset >= end) {
+        return true;
+      }
+      if (Result<bool> more = visit(partition, record); !more.ok() || !*more) {
+        return more;
+      }
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -32,15 +49,26 @@ Result<bool> scan_committed(Backend& log, const TopicPartition& partition, Offse
                             const RecordVisitor& visit) {
   WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets(partition));
   from = std::max(from, offsets.log_start);
-  bool is_complete = true;
-  const auto take = [&](const RecordView& record) {
-    Result<bool> more = visit(partition.partition, record);
-    is_complete = more.ok() && *more;
-    return more;
-  };
-  WEIR_TRY(PartitionScanner::strict(log, kScanStallMax)
-               .scan(partition, from, offsets.last_stable, take));
-  return is_complete;
+  if (from >= offsets.last_stable) {
+    return true;
+  }
+  WEIR_TRY_ASSIGN(const auto source, log.make_source({.read_committed = true}));
+  WEIR_TRY(source->assign({partition}));
+  WEIR_TRY(source->seek(0, from));
+  for (int stalls = 0; source->position(0) < offsets.last_stable;) {
+    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(kScanPoll));
+    stalls = blocks.empty() ? stalls + 1 : 0;
+    if (stalls == kScanStallsMax) {
+      return Error(Errc::kTimedOut,
+                   fmt::format("{} returned no records at offset {}; check the log and retry",
+                               partition.to_string(), source->position(0).value()));
+    }
+    if (Result<bool> more = visit_blocks(blocks, partition.partition, offsets.last_stable, visit);
+        !more.ok() || !*more) {
+      return more;
+    }
+  }
+  return true;
 }
 
 Result<bool> scan_topic(Backend& log, const std::string& topic, const std::vector<Offset>& from,

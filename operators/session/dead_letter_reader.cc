@@ -4,7 +4,6 @@
 
 #include <weir/operators/dead_letters.h>
 #include <weir/runtime/internal/history.h>
-#include <weir/runtime/internal/partition_scanner.h>
 
 #include <fmt/core.h>
 
@@ -109,13 +108,10 @@ Status read_to_end(Backend& log, const std::string& topic,
   // All ends first, or a redrive could read the records that fail again while it runs.
   WEIR_TRY_ASSIGN(const auto offsets, log.admin().list_partition_offsets(partitions));
   for (std::size_t i = 0; i < partitions.size(); ++i) {
-    const auto visit = [&](const RecordView& record) -> Result<bool> {
-      WEIR_TRY(take(partitions[i], record));
-      return true;
-    };
-    Offset next = offsets[i].log_start;
-    WEIR_TRY(
-        PartitionScanner::strict(log).scan(partitions[i], next, offsets[i].last_stable, visit));
+    if (offsets[i].log_start < offsets[i].last_stable) {
+      WEIR_TRY(read_range(log, partitions[i], offsets[i].log_start, offsets[i].last_stable,
+                          [&](const RecordView& record) { return take(partitions[i], record); }));
+    }
   }
   return {};
 }

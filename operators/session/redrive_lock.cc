@@ -2,7 +2,6 @@
 
 #include "operators/commit/redriven_letters.h"
 
-#include <weir/runtime/internal/partition_scanner.h>
 #include <weir/runtime/internal/pause.h>
 #include <weir/runtime/rng.h>
 
@@ -109,7 +108,7 @@ Status RedriveLock::write(NullableBytes value) {
 
 Result<bool> RedriveLock::catch_up() {
   bool has_other = false;
-  const auto take = [&](const RecordView& record) {
+  const auto take = [&](const RecordView& record) -> Status {
     const ByteView key = record.key.view_or_empty();
     if (key.starts_with(kRedriveLockPrefix) && key != key_) {
       has_other = true;
@@ -122,12 +121,13 @@ Result<bool> RedriveLock::catch_up() {
         other_expiries_.erase(std::string(key));
       }
     }
-    return true;
+    return {};
   };
   WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets(marks_));
-  Offset next = std::max(position_, at.log_start);
-  WEIR_TRY(PartitionScanner::strict(log_).scan(marks_, next, at.high_watermark, take));
-  position_ = next;
+  if (const Offset from = std::max(position_, at.log_start); from < at.high_watermark) {
+    WEIR_TRY(read_range(log_, marks_, from, at.high_watermark, take));
+    position_ = at.high_watermark;
+  }
   return has_other;
 }
 

@@ -9,19 +9,16 @@ namespace weir::internal {
 namespace {
 
 constexpr Duration kScanPoll = std::chrono::milliseconds(50);
-// A poll that takes longer means that the process was suspended, which is no stall of the log.
-constexpr Duration kScanPollCountedMax = std::chrono::seconds(1);
+constexpr Duration kScanStallMax = std::chrono::seconds(10);
 constexpr Duration kScanTimeMax = std::chrono::minutes(1);
 
 // Returns false if `visit` has ended the scan.
-Result<bool> visit_block(const RecordBlock& block, Offset& next, Offset end,
-                         const PartitionScanner::Visit& visit) {
+bool visit_block(const RecordBlock& block, Offset& next, Offset end,
+                 const PartitionScanner::Visit& visit) {
   for (const RecordView& record : block.records) {
-    if (record.offset >= next && record.offset < end) {
-      if (Result<bool> more = visit(record); !more.ok() || !*more) {
-        next = more.ok() ? record.offset.next() : record.offset;
-        return more;
-      }
+    if (record.offset >= next && record.offset < end && !visit(record)) {
+      next = record.offset.next();
+      return false;
     }
   }
   next = std::clamp(block.next_offset, next, end);
@@ -29,13 +26,6 @@ Result<bool> visit_block(const RecordBlock& block, Offset& next, Offset end,
 }
 
 }  // namespace
-
-PartitionScanner PartitionScanner::strict(Backend& log, Duration stall_max) {
-  PartitionScanner scanner(log, Isolation::kCommitted);
-  scanner.is_strict_ = true;
-  scanner.stall_max_ = stall_max;
-  return scanner;
-}
 
 Status PartitionScanner::scan(const TopicPartition& partition, Offset& next, Offset end,
                               const Visit& visit) {
@@ -55,9 +45,9 @@ Status PartitionScanner::scan(const TopicPartition& partition, Offset& next, Off
 Status PartitionScanner::read(const TopicPartition& partition, Offset& next, Offset end,
                               const Visit& visit) {
   const MonotonicTime start = system_clock().monotonic();
-  for (Duration stalled{}; next < end;) {
+  for (MonotonicTime progress = start; next < end;) {
     const MonotonicTime now = system_clock().monotonic();
-    if (stalled > stall_max_ || (!is_strict_ && now - start > kScanTimeMax)) {
+    if (now - progress > kScanStallMax || now - start > kScanTimeMax) {
       return Error(Errc::kTimedOut,
                    fmt::format("reading {} up to offset {} has only reached offset {}; check that "
                                "the log is available, and try again",
@@ -67,34 +57,23 @@ Status PartitionScanner::read(const TopicPartition& partition, Offset& next, Off
     WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(kScanPoll));
     for (const RecordBlock& block : blocks) {
       if (!block.status.ok()) {
-        WEIR_TRY(skip_deleted(partition, next, end, block.status.error()));
-      } else if (const Result<bool> more = visit_block(block, next, end, visit);
-                 !more.ok() || !*more || next == end) {
-        return more.status();
+        WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets(partition));
+        if (at.log_start <= next) {
+          return block.status;
+        }
+        next = std::min(at.log_start, end);
+        WEIR_TRY(source_->seek(0, at.log_start));
+      } else if (!visit_block(block, next, end, visit)) {
+        return {};
       }
     }
     // Compaction can leave a gap at the end. A shared log's new leader may only seem to end early.
-    if (blocks.empty() && !is_strict_ && source_->at_end(0) && !log_.is_shared()) {
+    if (blocks.empty() && source_->at_end(0) && !log_.is_shared()) {
       next = end;
     }
-    const Duration waited =
-        std::min<Duration>(system_clock().monotonic() - now, kScanPollCountedMax);
-    stalled = next > before ? Duration::zero() : stalled + waited;
+    progress = next > before ? system_clock().monotonic() : progress;
   }
   return {};
-}
-
-Status PartitionScanner::skip_deleted(const TopicPartition& partition, Offset& next, Offset end,
-                                      const Error& failure) {
-  if (is_strict_) {
-    return Error(failure).with_context("read " + partition.to_string());
-  }
-  WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets(partition));
-  if (at.log_start <= next) {
-    return failure;
-  }
-  next = std::min(at.log_start, end);
-  return source_->seek(0, at.log_start);
 }
 
 }  // namespace weir::internal

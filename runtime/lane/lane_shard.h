@@ -159,6 +159,18 @@ class LaneShard {
   // `runs`: the attempts that are open.
   LaneSurvey survey(const OpenRuns& runs) const;
 
+  struct LaneInfo {
+    std::uint32_t partition = 0;
+    NullableBytes session;
+    LaneState state = LaneState::kIdle;
+    Offset offset;  // of the record at its head; kNoOffset: none
+    std::uint32_t failures = 0;
+    std::uint32_t queued = 0;
+    bool is_tombstone = false;
+  };
+  // Lanes that are not idle, at most `count_max`. Borrows their sessions until the next call.
+  std::vector<LaneInfo> busy_lanes(std::size_t count_max) const;
+
  private:
   struct Partition {
     std::uint64_t id = 0;

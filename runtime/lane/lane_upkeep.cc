@@ -119,4 +119,26 @@ LaneShard::Size LaneShard::size() const {
                     nodes_.capacity() * sizeof(RecordNode)};
 }
 
+std::vector<LaneShard::LaneInfo> LaneShard::busy_lanes(std::size_t count_max) const {
+  std::vector<LaneInfo> infos;
+  for (const Partition& partition : partitions_) {
+    for (std::uint32_t index = partition.lanes; index != kNone && infos.size() < count_max;
+         index = lanes_[index].partition_next) {
+      const Lane& lane = lanes_[index];
+      const std::uint32_t node = lane.current != kNone ? lane.current : lane.head;
+      if (node == kNone && lane.state == LaneState::kIdle) {
+        continue;
+      }
+      infos.push_back({.partition = lane.partition,
+                       .session = lane.session(),
+                       .state = lane.state,
+                       .offset = node == kNone ? kNoOffset : nodes_[node].record->offset,
+                       .failures = node == kNone ? 0U : nodes_[node].attempts(),
+                       .queued = lane.length,
+                       .is_tombstone = node != kNone && nodes_[node].epoch != partition.epoch});
+    }
+  }
+  return infos;
+}
+
 }  // namespace weir::internal

@@ -520,10 +520,13 @@ void LanesModel::finish_everything() {
     }
     wrong(std::to_string(engine_->dispatcher.spilled()) + " records are spilled");
     for (const auto& shard : engine_->shards) {
-      const LaneShard::Size size = shard->size();
-      wrong("a shard has " + std::to_string(size.records) + " records in " +
-            std::to_string(size.lanes) + " lanes, of which " + std::to_string(size.running) +
-            " run and " + std::to_string(size.waiting) + " wait");
+      for (const LaneShard::LaneInfo& lane : shard->busy_lanes(5)) {
+        wrong("lane '" + std::string(lane.session.view_or_empty()) + "' of partition " +
+              std::to_string(lane.partition) + " is in state " +
+              std::to_string(static_cast<int>(lane.state)) + " at " +
+              std::to_string(lane.offset.value()) + " with " + std::to_string(lane.queued) +
+              " records");
+      }
     }
     return;
   }
