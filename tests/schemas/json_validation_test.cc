@@ -190,6 +190,7 @@ TEST(JsonValidation, ChecksARecursiveMemberOnceForAllAlternatives) {
     SCOPED_TRACE(form);
     json schema = json::parse(R"({"$defs":{"base":{"properties":{
                                   "content":{"items":{"$ref":"#"}}}}}})");
+    schema["$schema"] = kDraft2020;  // so that keywords beside $ref apply
     for (char tag = '0'; tag <= '9'; ++tag) {
       std::string alternative = form;
       for (std::size_t at = 0; (at = alternative.find("TAG")) != std::string::npos;) {
