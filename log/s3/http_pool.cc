@@ -249,6 +249,10 @@ Result<HttpResponse> HttpPool::send(const HttpRequest& request) {
     connection = std::make_unique<Connection>(origin_);
   }
   Result<HttpResponse> response = connection->send(request, cancelled_);
+  // MinIO refuses a write without reading its body, and then closes the connection without notice.
+  if (response.ok() && response->status >= 400 && !request.body.empty()) {
+    return response;
+  }
   const MutexLock lock(mutex_);
   if (!response.ok()) {
     idle_.clear();  // they are probably dead too, and each would take a timeout to find out
