@@ -207,7 +207,8 @@ std::string ColumnSummary::add(std::string_view column) {
 }
 
 std::string ColumnSummary::add_quantile(double fraction) {
-  has_invalid_quantile = has_invalid_quantile || !(fraction >= 0 && fraction <= 1);
+  const bool is_valid = fraction >= 0 && fraction <= 1;  // false for NaN
+  has_invalid_quantile = has_invalid_quantile || !is_valid;
   return add(fmt::format("quantile {}", fraction));
 }
 

@@ -66,7 +66,7 @@ Status print_csv_results(OrderedRun& run, internal::OutputTypes types) {
       added = table.add(entry.first, record);
       return added.ok();
     }));
-    WEIR_TRY(added);
+    WEIR_TRY(std::move(added));
   }
   cli::Output out;
   return table.print(out);

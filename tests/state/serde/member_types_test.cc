@@ -128,7 +128,7 @@ TEST(Decimal, KeepsRandomDigits) {
     const std::uint64_t magnitude = (random() >> (1 + (random() % 63))) | 1U;
     const std::string sign = i % 2 == 0 ? "" : "-";
     std::string text = fmt::format("{:07}", magnitude);
-    text = sign + text.insert(text.size() - 6, ".");
+    text.insert(text.size() - 6, ".").insert(0, sign);
     EXPECT_EQ(rewritten<Decimal<6>>(text), text);
     EXPECT_EQ(rewritten<Decimal<6>>(fmt::format("{}{}e-6", sign, magnitude)), text);
   }
