@@ -17,9 +17,6 @@ constexpr int kFenceAttempts = 3;
 // A processor with a state directory uses its transactional id as its client id. The client id of
 // lanes is "<application id>/<process id>/lanes", optionally followed by "@<server>".
 std::string DepartedProducers::transactional_id_of(const GroupMemberDescription& member) const {
-  if (member.host == "/in-process") {  // the holder of a shared directory
-    return member_id_prefix(options_.group) + member.member_id;
-  }
   const std::string client = member.client_id.substr(0, member.client_id.find('@'));
   if (member.client_id.starts_with(process_id_prefix(options_.group))) {
     return member.client_id;
@@ -33,6 +30,17 @@ std::string DepartedProducers::transactional_id_of(const GroupMemberDescription&
   return member_id_prefix(options_.group) + member.member_id;
 }
 
+// The holder of a shared directory has the same client id as a process that is a node, but uses the
+// id of its member.
+std::vector<std::string> DepartedProducers::possible_ids_of(
+    const GroupMemberDescription& member) const {
+  std::vector<std::string> ids{transactional_id_of(member)};
+  if (member.host == "/in-process") {
+    ids.push_back(member_id_prefix(options_.group) + member.member_id);
+  }
+  return ids;
+}
+
 void DepartedProducers::observe(const GroupDescription& group) {
   for (auto& [id, is_member] : is_member_) {
     is_member = false;
@@ -41,7 +49,9 @@ void DepartedProducers::observe(const GroupDescription& group) {
     is_member_.erase(is_member_.begin());
   }
   for (const GroupMemberDescription& member : group.members) {
-    is_member_[transactional_id_of(member)] = true;
+    for (const std::string& id : possible_ids_of(member)) {
+      is_member_[id] = true;
+    }
   }
 }
 
@@ -66,9 +76,10 @@ void DepartedProducers::fence(const std::string& own_id) {
 // A process that has restarted has the same id again.
 Status DepartedProducers::fence_if_absent(const std::string& id) const {
   WEIR_TRY_ASSIGN(const GroupDescription group, log_.admin().describe_group(options_.group));
-  const bool is_back = std::ranges::any_of(
-      group.members,
-      [&](const GroupMemberDescription& member) { return transactional_id_of(member) == id; });
+  const bool is_back =
+      std::ranges::any_of(group.members, [&](const GroupMemberDescription& member) {
+        return std::ranges::count(possible_ids_of(member), id) > 0;
+      });
   return is_back ? Status() : fence_producer(log_, id);
 }
 

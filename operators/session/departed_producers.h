@@ -38,6 +38,7 @@ class DepartedProducers {
 
  private:
   std::string transactional_id_of(const GroupMemberDescription& member) const;
+  std::vector<std::string> possible_ids_of(const GroupMemberDescription& member) const;
   Status fence_if_absent(const std::string& id) const;
   void fence_all(const std::vector<std::string>& ids) const;
 
