@@ -80,8 +80,10 @@ Status BucketLease::check(const BucketOwner& found, const Claim& claim) {
 }
 
 Status BucketLease::renew(const BucketOwner& found, const Claim& claim, Rng& rng) {
-  if (!is_held_ || found.version.empty()) {
+  // The probe is slow. If each attempt repeated it, the other nodes could always write first.
+  if ((!is_held_ || found.version.empty()) && !is_probed_) {
     WEIR_TRY(check_conditional_writes(store_, rng));
+    is_probed_ = true;
   }
   const bool replaces_owner = found.cluster_id != claim.cluster_id ||
                               (!found.formation.empty() && found.formation != claim.formation);
@@ -110,6 +112,7 @@ Status BucketLease::renew(const BucketOwner& found, const Claim& claim, Rng& rng
     WEIR_TRY(write_cluster_object(store_, renewed));
   }
   is_held_ = true;
+  is_probed_ = false;
   return {};
 }
 

@@ -50,6 +50,7 @@ class BucketLease {
   const LeaseFile file_;
   const std::string directory_;
   bool is_held_ = false;
+  bool is_probed_ = false;  // for the renewal that has yet to succeed
 };
 
 }  // namespace weir::log

@@ -323,6 +323,34 @@ TEST_F(Lease, ANewNodeNeedsTheAdmissionOfAHolder) {
   EXPECT_TRUE(succeeds(renew(second, {})));
 }
 
+TEST_F(Lease, ANodeGetsItsLeaseAlthoughAnotherRenewsDuringEachProbe) {
+  using weir::testing::MemoryBucket;
+  const auto store = bucket.connect();
+  Rng rng(1);
+  const Uuid first = rng.uuid();
+  const Uuid second = rng.uuid();
+  ASSERT_TRUE(succeeds(disk.create_directories("first")));
+  ASSERT_TRUE(succeeds(disk.create_directories("second")));
+  BucketLease holder(*store, disk, "first", first);
+  BucketLease newcomer(*store, disk, "second", second);
+  const BucketLease::Claim claim{"shop/a", "ab", "", {second.to_string()}};
+  const auto renew = [&](BucketLease& lease) -> Status {
+    WEIR_TRY_ASSIGN(const BucketOwner found, read_cluster_object(*store));
+    WEIR_TRY(lease.check(found, claim));
+    return lease.renew(found, claim, rng);
+  };
+  ASSERT_TRUE(succeeds(renew(holder)));
+  bucket.set_fault_hook([&](MemoryBucket::Operation operation, const std::string& key) {
+    if (operation == MemoryBucket::Operation::kPut && key != cluster_key) {
+      EXPECT_TRUE(succeeds(renew(holder)));
+    }
+    return MemoryBucket::Fault::kNone;
+  });
+  EXPECT_EQ(renew(newcomer).error().code(), Errc::kFenced);
+  EXPECT_TRUE(succeeds(renew(newcomer)));
+  bucket.set_fault_hook(nullptr);
+}
+
 TEST_F(Lease, SegmentsWithoutAManifestAreKept) {
   tier_ten_batches();
   close();
