@@ -4,6 +4,7 @@
 
 #include <weir/operators/app.h>
 #include <weir/operators/stream_builder.h>
+#include <weir/runtime/allocator.h>
 #include <weir/runtime/murmur2.h>
 #include <weir/runtime/rng.h>
 
@@ -118,6 +119,7 @@ Status measure_join(Run& run, Topology topology, const JoinSetup& setup, std::ui
   options.state_dir = log->state_directory();
   options.manual_stepping = true;  // the application must pause while the orders are produced
   options.memory_max_bytes = setup.memory_max_bytes;
+  allow_allocator_tuning();  // as run_main() does
   App app(std::move(topology), options, *log, {system_clock(), posix_file_system(), *executor});
   WEIR_TRY_ASSIGN(const auto sink, open_sink(*log));
   WEIR_TRY(app.start());

@@ -10,7 +10,7 @@
 
 #include <weir/operators/app.h>
 #include <weir/operators/session.h>
-#include <weir/runtime/assert.h>
+#include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_origin.h>
 
@@ -36,12 +36,42 @@ std::unique_ptr<internal::LanesRuntime> lanes_runtime_of(internal::AppCore& core
   return nullptr;
 }
 
+// Marks the thread while it may run a function of one application.
+class AppCall {
+ public:
+  explicit AppCall(const internal::AppCore& app) : app_(app) { innermost() = this; }
+  ~AppCall() { innermost() = outer_; }
+  AppCall(const AppCall&) = delete;
+  AppCall& operator=(const AppCall&) = delete;
+
+  static bool is_within(const internal::AppCore& app) {
+    const AppCall* call = innermost();
+    while (call != nullptr && &call->app_ != &app) {
+      call = call->outer_;
+    }
+    return call != nullptr;
+  }
+
+ private:
+  static const AppCall*& innermost() {
+    thread_local const AppCall* call = nullptr;
+    return call;
+  }
+
+  const internal::AppCore& app_;
+  const AppCall* const outer_ = innermost();
+  const internal::UserCodeScope scope_;
+};
+
 }  // namespace
 
-class App::Impl {
+// Threading: as App.
+class App::Impl final : public internal::HostOwned {
  public:
   Impl(Topology topology, AppOptions options, Backend& backend, Environment environment)
-      : core_(std::move(topology), std::move(options), backend, std::move(environment)),
+      : log_(pin(&backend)),
+        executor_(pin(&environment.executor)),
+        core_(std::move(topology), std::move(options), backend, std::move(environment)),
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
                                                             core_.plan().all_stores())),
         lanes_(lanes_runtime_of(core_, *registry_)),
@@ -51,7 +81,7 @@ class App::Impl {
       internal::collect_pipeline_metrics(internal::snapshot_of_tasks(core_), samples);
     });
   }
-  ~Impl() { leave(); }
+  ~Impl() override { leave(); }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
@@ -70,7 +100,12 @@ class App::Impl {
   void step(internal::Runner& runner, Duration timeout);
   void run_thread(internal::Runner& runner);
   void join();
+  Status finish(MonotonicTime until, Duration deadline) WEIR_REQUIRES(life_mutex_);
 
+  const Pin log_;
+  const Pin executor_;
+  // Held throughout start(), run_once() and stop(), so that they take turns.
+  Mutex life_mutex_;
   internal::AppCore core_;
   std::shared_ptr<internal::StoreRegistry> registry_;  // shared: query handles may outlive the App
   std::unique_ptr<internal::LanesRuntime> lanes_;      // null if the plan has no lanes
@@ -117,6 +152,8 @@ Status App::Impl::prepare_outputs() const {
       prepared = node.factory->prepare_output(core_.serdes());
     } catch (const std::exception& thrown) {
       prepared = Error(Errc::kHandlerThrew, thrown.what());
+    } catch (...) {
+      prepared = Error(Errc::kHandlerThrew, "an exception that is not a std::exception");
     }
     if (!prepared.ok()) {
       return is_retriable(prepared.error().code())
@@ -163,10 +200,20 @@ Status App::Impl::open() {
 }
 
 Status App::Impl::start() {
-  if (core_.state() != AppState::kCreated) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("application {} was started already", core_.options().application_id));
+  const auto refuse = [this] {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("application {} was started already; create another App to run it again",
+                    core_.options().application_id));
+  };
+  if (AppCall::is_within(core_)) {
+    return refuse();
   }
+  const MutexLock lock(life_mutex_);
+  if (core_.state() != AppState::kCreated) {
+    return refuse();
+  }
+  const AppCall call(core_);
   if (Status opened = open(); !opened.ok()) {
     runners_.clear();
     core_.set_state(AppState::kNotRunning);
@@ -194,13 +241,22 @@ void App::Impl::step(internal::Runner& runner, Duration timeout) {
 void App::Impl::run_thread(internal::Runner& runner) {
   const auto timeout = std::chrono::milliseconds(core_.options().poll_ms);
   internal::StoreRegistry::mark_stream_thread();
+  const AppCall call(core_);
   while (!runner.is_stopped()) {
     step(runner, timeout);
   }
 }
 
 Status App::Impl::run_once(Duration timeout) {
-  WEIR_ASSERT(core_.options().manual_stepping);
+  if (!core_.options().manual_stepping || AppCall::is_within(core_)) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("application {} cannot be stepped here: set AppOptions::manual_stepping, and "
+                    "call run_once() outside its functions",
+                    core_.options().application_id));
+  }
+  const MutexLock lock(life_mutex_);
+  const AppCall call(core_);
   for (const std::unique_ptr<internal::Runner>& runner : runners_) {
     step(*runner, timeout);
   }
@@ -208,11 +264,27 @@ Status App::Impl::run_once(Duration timeout) {
 }
 
 Status App::Impl::stop(Duration deadline) {
-  if (runners_.empty() || core_.state() == AppState::kNotRunning) {
-    return {};
-  }
+  WEIR_TRY(check_attended());
   deadline = std::min<Duration>(deadline, internal::kLongestAppWait);
   const MonotonicTime until = core_.now() + deadline;
+  if (AppCall::is_within(core_)) {
+    core_.set_state(AppState::kPendingShutdown);
+    core_.request_stop(false, until);
+    return Error(Errc::kTimedOut,
+                 fmt::format("application {} stops only after the function that called stop() has "
+                             "returned; call stop() again outside it for the result",
+                             core_.options().application_id));
+  }
+  if (core_.options().manual_stepping && core_.state() != AppState::kCreated) {
+    core_.request_stop(false, until);  // or a loop of run_once() could keep the mutex
+  }
+  const MutexLock lock(life_mutex_);
+  const AppCall call(core_);
+  return runners_.empty() || core_.state() == AppState::kNotRunning ? Status()
+                                                                    : finish(until, deadline);
+}
+
+Status App::Impl::finish(MonotonicTime until, Duration deadline) {
   core_.set_state(AppState::kPendingShutdown);
   core_.request_stop(false, until);
   if (core_.options().manual_stepping) {
@@ -268,7 +340,16 @@ App::App(Topology topology, AppOptions options, Backend& backend, Environment en
     : impl_(std::make_unique<Impl>(std::move(topology), std::move(options), backend,
                                    std::move(environment))) {}
 
-App::~App() = default;
+App::~App() {
+  if (AppCall::is_within(impl_->core()) && impl_->check_attended().ok()) {
+    internal::AppCore& core = impl_.release()->core();  // this thread is still using it
+    core.request_stop(true, core.now());
+    WEIR_ERROR(
+        "an application was destroyed by one of its own functions, so its state directory stays "
+        "locked; destroy it on another thread application={}",
+        core.options().application_id);
+  }
+}
 
 Status App::start() {
   WEIR_INFO("{}", describe_memory_budget());

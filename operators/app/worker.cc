@@ -28,6 +28,16 @@ CommitPacer::Options pacer_options(const AppOptions& options) {
                              options.early_commit == "auto" && options.idle_advance_ms == 0};
 }
 
+Status call_before_commit(const std::function<Status()>& before_commit) {
+  try {
+    return before_commit();
+  } catch (const std::exception& thrown) {
+    return Error(Errc::kHandlerThrew, fmt::format("before_commit threw: {}", thrown.what()));
+  } catch (...) {
+    return Error(Errc::kHandlerThrew, "before_commit threw: not a std::exception");
+  }
+}
+
 }  // namespace
 
 bool is_fatal(Errc code) {
@@ -409,7 +419,7 @@ Status Worker::commit() {
 Status Worker::commit_piece() {
   WEIR_TRY(tasks_.flush_results());
   if (const auto& before_commit = core_.environment().before_commit) {
-    WEIR_TRY(before_commit());
+    WEIR_TRY(call_before_commit(before_commit));
   }
   // The group fences only a transaction that has offsets, so a punctuator's needs one too.
   const bool writes =

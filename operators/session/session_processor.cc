@@ -19,6 +19,7 @@
 #include <weir/operators/session.h>
 #include <weir/operators/session_status.h>
 #include <weir/runtime/cpu_meter.h>
+#include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
@@ -38,11 +39,12 @@ namespace {
 constexpr std::size_t kSpillPollBytes = 128U << 10U;
 constexpr Duration kTransactionInterval = std::chrono::milliseconds(100);
 
-class SessionProcessorImpl final : public SessionProcessor {
+class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
  public:
   SessionProcessorImpl(Backend& backend, const Clock& clock, SessionProcessorOptions options,
                        SessionHandlers handlers, SessionHost host)
-      : memory_limit_(options.memory_max_bytes),
+      : log_(pin(&backend)),
+        memory_limit_(options.memory_max_bytes),
         backend_(backend),
         shared_(backend.admin(), clock) {
     shared_.handlers = std::move(handlers);
@@ -83,6 +85,7 @@ class SessionProcessorImpl final : public SessionProcessor {
 
   Status start();
   Status run_once(Duration timeout) override {
+    const UserCodeScope scope;
     find_awaited_commits();
     families_->note_handled(shared_.counters.attempts);
     if (families_->holds_partitions()) {
@@ -105,6 +108,8 @@ class SessionProcessorImpl final : public SessionProcessor {
     return done;
   }
   Status close(SessionEngine::Close mode, Duration deadline) override {
+    WEIR_TRY(check_attended());
+    const UserCodeScope scope;
     shared_.is_closing.store(mode == SessionEngine::Close::kDrainRunning,
                              std::memory_order_relaxed);
     Status closed = engine_->close(mode, deadline);
@@ -165,6 +170,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   void add_metrics();
   Status maintain_stores();
 
+  const Pin log_;
   const MemoryBudget::Limit memory_limit_;
   Backend& backend_;
   SessionDirectory directory_;  // unused within an application

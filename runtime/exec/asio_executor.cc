@@ -1,4 +1,6 @@
 #include <weir/runtime/executor.h>
+#include <weir/runtime/internal/host_owned.h>
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -35,12 +37,16 @@ void run_task(const Executor::Task& task) noexcept {
   }
 }
 
-class AsioExecutor final : public Executor {
+class AsioExecutor final : public internal::HostOwned, public Executor {
  public:
   explicit AsioExecutor(int threads) : work_(asio::make_work_guard(io_)) {
+    internal::keep_standard_descriptors();  // the first timer creates three
     threads_.reserve(static_cast<std::size_t>(threads));
     for (int i = 0; i < threads; ++i) {
-      threads_.emplace_back([this] { io_.run(); });
+      threads_.emplace_back([this] {
+        const internal::UserCodeScope scope;
+        io_.run();
+      });
     }
   }
 

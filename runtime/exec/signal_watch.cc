@@ -1,82 +1,131 @@
 #include <weir/runtime/executor.h>
+#include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/logger.h>
-
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/signal_set.hpp>
+#include <weir/runtime/thread_annotations.h>
 
 #include <array>
 #include <atomic>
+#include <cerrno>
 #include <csignal>
 #include <exception>
+#include <semaphore.h>
 #include <thread>
+#include <unistd.h>
 #include <utility>
 
 namespace weir {
 
 namespace {
 
-namespace asio = boost::asio;
-
 constexpr std::array<int, 2> kSignals{SIGINT, SIGTERM};
 
-std::atomic<bool> g_watched{false};
-
-// Asio puts SIG_DFL in place when it forgets a signal, so what was there before is kept here.
-class SavedDispositions {
- public:
-  SavedDispositions() {
-    for (std::size_t i = 0; i < kSignals.size(); ++i) {
-      ::sigaction(kSignals[i], nullptr, &saved_[i]);
-    }
-  }
-  ~SavedDispositions() {
-    for (std::size_t i = 0; i < kSignals.size(); ++i) {
-      ::sigaction(kSignals[i], &saved_[i], nullptr);
-    }
-  }
-  SavedDispositions(const SavedDispositions&) = delete;
-  SavedDispositions& operator=(const SavedDispositions&) = delete;
-
- private:
-  std::array<struct sigaction, kSignals.size()> saved_{};
+// Takes the signals for one watch. It is reused but never freed, because the signal handler reads
+// the list without a lock. Bounds: the most watches that existed at once.
+struct SignalMailbox {
+  std::atomic<pid_t> process{0};  // free unless this is the present process
+  std::array<std::atomic<int>, kSignals.size()> pending{};
+  sem_t arrived{};
+  SignalMailbox* next = nullptr;
 };
 
-class AsioSignalWatch final : public SignalWatch {
- public:
-  explicit AsioSignalWatch(std::function<void(int)> handler)
-      : handler_(std::move(handler)), io_(1) {
-    for (const int signal : kSignals) {
-      boost::system::error_code failed;
-      signals_.add(signal, failed);
-      if (failed) {
-        WEIR_ERROR("signal is not watched signal={} cause=\"{}\"", signal, failed.message());
-      }
-    }
-    wait();
-    thread_ = std::thread([this] { io_.run(); });
-  }
+std::atomic<SignalMailbox*> g_mailboxes{nullptr};
+std::array<struct sigaction, kSignals.size()> g_host_actions;  // from before the first watch
 
-  ~AsioSignalWatch() override {
-    asio::post(io_, [this] {
-      stopping_ = true;
-      boost::system::error_code ignored;
-      signals_.cancel(ignored);
-    });
+// Serializes the changes of both.
+Mutex& mailbox_mutex() {
+  static auto& mutex = *new Mutex();
+  return mutex;
+}
+
+void deliver_signal(int signal) {
+  const int saved = errno;
+  const std::size_t index = signal == kSignals[0] ? 0 : 1;
+  const pid_t self = ::getpid();
+  bool is_watched = false;
+  for (SignalMailbox* mailbox = g_mailboxes; mailbox != nullptr; mailbox = mailbox->next) {
+    if (mailbox->process == self) {
+      ++mailbox->pending[index];
+      ::sem_post(&mailbox->arrived);
+      is_watched = true;
+    }
+  }
+  if (!is_watched) {  // a forked child has inherited this handler, but not the watches
+    ::sigaction(signal, &g_host_actions[index], nullptr);
+    ::raise(signal);
+  }
+  errno = saved;
+}
+
+template <class Predicate>
+SignalMailbox* find_mailbox(Predicate matches) {
+  SignalMailbox* mailbox = g_mailboxes;
+  while (mailbox != nullptr && !matches(mailbox->process == ::getpid())) {
+    mailbox = mailbox->next;
+  }
+  return mailbox;
+}
+
+bool are_signals_watched() {
+  return find_mailbox([](bool is_used) { return is_used; }) != nullptr;
+}
+
+SignalMailbox& open_mailbox() {
+  const MutexLock lock(mailbox_mutex());
+  const bool is_first = !are_signals_watched();
+  SignalMailbox* mailbox = find_mailbox([](bool is_used) { return !is_used; });
+  if (mailbox == nullptr) {
+    mailbox = new SignalMailbox();
+    ::sem_init(&mailbox->arrived, 0, 0);
+    mailbox->next = g_mailboxes;
+    g_mailboxes = mailbox;
+  }
+  for (std::atomic<int>& count : mailbox->pending) {
+    count = 0;
+  }
+  mailbox->process = ::getpid();
+  struct sigaction action{};
+  action.sa_handler = deliver_signal;
+  sigfillset(&action.sa_mask);
+  for (std::size_t i = 0; is_first && i < kSignals.size(); ++i) {
+    struct sigaction previous{};
+    ::sigaction(kSignals[i], &action, &previous);
+    if (previous.sa_handler != deliver_signal) {  // otherwise the parent has saved it
+      g_host_actions[i] = previous;
+    }
+  }
+  return *mailbox;
+}
+
+void close_mailbox(SignalMailbox* mailbox) {
+  const MutexLock lock(mailbox_mutex());
+  mailbox->process = 0;
+  for (std::size_t i = 0; !are_signals_watched() && i < kSignals.size(); ++i) {
+    ::sigaction(kSignals[i], &g_host_actions[i], nullptr);
+  }
+}
+
+class MailboxWatch final : public internal::HostOwned, public SignalWatch {
+ public:
+  explicit MailboxWatch(std::function<void(int)> handler)
+      : handler_(std::move(handler)), thread_([this] { run(); }) {}
+
+  ~MailboxWatch() override {
+    is_stopping_ = true;
+    ::sem_post(&mailbox_->arrived);
     thread_.join();
   }
 
  private:
-  void wait() {
-    signals_.async_wait([this](const boost::system::error_code& failed, int signal) {
-      if (failed) {
-        return;  // cancelled
+  void run() {
+    const internal::UserCodeScope scope;
+    while (!is_stopping_) {
+      ::sem_wait(&mailbox_->arrived);
+      for (std::size_t i = 0; i < kSignals.size(); ++i) {
+        for (int count = mailbox_->pending[i].exchange(0); count > 0; --count) {
+          call_handler(kSignals[i]);
+        }
       }
-      call_handler(signal);
-      if (!stopping_) {
-        wait();
-      }
-    });
+    }
   }
 
   void call_handler(int signal) {
@@ -89,37 +138,18 @@ class AsioSignalWatch final : public SignalWatch {
     }
   }
 
-  // Before signals_, so that it is destroyed after it and has the last word.
-  SavedDispositions saved_;
-  std::function<void(int)> handler_;
-  asio::io_context io_;
-  asio::signal_set signals_{io_};
-  bool stopping_ = false;  // confined to thread_
+  const std::function<void(int)> handler_;
+  const std::unique_ptr<SignalMailbox, void (*)(SignalMailbox*)> mailbox_{&open_mailbox(),
+                                                                          close_mailbox};
+  std::atomic<bool> is_stopping_{false};
   std::thread thread_;
-};
-
-// Frees the place for the next watch after the dispositions are back.
-class OnlySignalWatch final : public SignalWatch {
- public:
-  explicit OnlySignalWatch(std::function<void(int)> handler) {
-    const bool was_watched = g_watched.exchange(true);
-    WEIR_ASSERT(!was_watched);
-    watch_ = std::make_unique<AsioSignalWatch>(std::move(handler));
-  }
-  ~OnlySignalWatch() override {
-    watch_.reset();
-    g_watched.store(false);
-  }
-
- private:
-  std::unique_ptr<AsioSignalWatch> watch_;
 };
 
 }  // namespace
 
 std::unique_ptr<SignalWatch> watch_termination_signals(std::function<void(int)> handler) {
   WEIR_ASSERT(handler != nullptr);
-  return std::make_unique<OnlySignalWatch>(std::move(handler));
+  return std::make_unique<MailboxWatch>(std::move(handler));
 }
 
 }  // namespace weir

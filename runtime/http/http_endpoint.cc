@@ -4,6 +4,8 @@
 
 #include <weir/runtime/executor.h>
 #include <weir/runtime/http_endpoint.h>
+#include <weir/runtime/internal/host_owned.h>
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/logger.h>
 
 #include <boost/asio/io_context.hpp>
@@ -69,6 +71,7 @@ ErrorCode adopt_descriptor(Socket& socket, const tcp& protocol, int descriptor) 
   if (descriptor < 0) {
     return {errno, boost::system::system_category()};
   }
+  withhold_from_children(descriptor);
   ErrorCode failed;
   if (socket.assign(protocol, descriptor, failed)) {
     ::close(descriptor);
@@ -351,7 +354,7 @@ void Shared::make_room_for_answer(const Connection& mine) {
   }
 }
 
-class BeastEndpoint final : public HttpEndpoint {
+class BeastEndpoint final : public HostOwned, public HttpEndpoint {
  public:
   BeastEndpoint(const HttpEndpointOptions& options, HttpPages pages, std::vector<HttpRoute> routes)
       : shared_{.options = options,
@@ -416,6 +419,7 @@ class BeastEndpoint final : public HttpEndpoint {
  private:
   // What nobody foresaw, as that there is no memory, costs the connection that it happened to.
   void run() {
+    const UserCodeScope scope;
     sigset_t pipe_signal;  // a TLS library writes without MSG_NOSIGNAL
     sigemptyset(&pipe_signal);
     sigaddset(&pipe_signal, SIGPIPE);
@@ -433,6 +437,7 @@ class BeastEndpoint final : public HttpEndpoint {
     acceptor_.async_wait(tcp::acceptor::wait_read, [this](ErrorCode failed) {
       tcp::socket socket(io_);
       if (!failed) {
+        keep_standard_descriptors();
         failed = adopt_descriptor(
             socket, protocol_,
             ::accept4(acceptor_.native_handle(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
@@ -505,6 +510,7 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(const HttpEndpointOptio
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(const HttpEndpointOptions& options,
                                                          HttpPages pages,
                                                          std::vector<HttpRoute> routes) {
+  internal::keep_standard_descriptors();
   auto endpoint =
       std::make_unique<internal::BeastEndpoint>(options, std::move(pages), std::move(routes));
   WEIR_TRY(endpoint->listen());
@@ -523,6 +529,7 @@ Result<HttpAnswer> http_get(const std::string& address, const std::string& targe
                  fmt::format("\"{}\" is not a numeric address such as 127.0.0.1:8080", address));
   }
   const internal::tcp::endpoint endpoint(host, to.port);
+  internal::keep_standard_descriptors();
   internal::asio::io_context io(1);
   internal::beast::tcp_stream stream(io);
   failed = internal::open_socket(stream.socket(), endpoint.protocol());

@@ -3,6 +3,7 @@
 #include "runtime/io/syncfs_support.h"
 
 #include <weir/runtime/file_system.h>
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/internal/lock_probe.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -54,6 +55,7 @@ class Descriptor {
   Descriptor& operator=(Descriptor&&) = delete;
   ~Descriptor() {
     if (fd_ >= 0) {
+      internal::stop_withholding(fd_);
       ::close(fd_);  // sync() is what reports lost bytes; close promises nothing
     }
   }
@@ -63,9 +65,13 @@ class Descriptor {
   int fd_;
 };
 
+int open_path(const std::string& path, int flags) {
+  internal::keep_standard_descriptors();
+  return retry_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kFileMode); });
+}
+
 Result<Descriptor> open_descriptor(const char* action, const std::string& path, int flags) {
-  const int fd =
-      retry_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kFileMode); });
+  const int fd = open_path(path, flags);
   if (fd < 0) {
     return errno_error(action, path, errno);
   }
@@ -291,11 +297,22 @@ class PosixMapping final : public SharedMapping {
   const std::size_t size_;
 };
 
+std::atomic<int> g_held_locks{0};
+
 // The lock belongs to the open file, so closing it, also by the end of the process, gives it up.
 // The file stays: removing it would let two processes lock two files of one name.
 class PosixLock final : public FileLock {
  public:
-  explicit PosixLock(Descriptor descriptor) : descriptor_(std::move(descriptor)) {}
+  explicit PosixLock(Descriptor descriptor) : descriptor_(std::move(descriptor)) { ++g_held_locks; }
+  // A child that is about to call exec() shares the open file, so closing it is not enough.
+  ~PosixLock() override {
+    struct flock whole{};
+    whole.l_type = F_UNLCK;
+    whole.l_whence = SEEK_SET;
+    ::fcntl(descriptor_.get(), F_OFD_SETLK, &whole);
+    ::flock(descriptor_.get(), LOCK_UN);
+    --g_held_locks;
+  }
 
  private:
   const Descriptor descriptor_;
@@ -359,8 +376,7 @@ Result<Descriptor> open_for(const std::string& path, OpenMode mode) {
   if (mode != OpenMode::kReadWriteDurable) {
     return open_descriptor("open", path, open_flags(mode));
   }
-  const int fd =
-      retry_interrupted([&] { return ::open(path.c_str(), open_flags(mode) | O_CLOEXEC); });
+  const int fd = open_path(path, open_flags(mode));
   if (fd < 0 && errno == EINVAL) {  // this file system has no direct I/O
     return open_descriptor("open", path, O_RDWR | O_DSYNC);
   }
@@ -377,6 +393,9 @@ Result<std::shared_ptr<File>> PosixFileSystem::open(const std::string& path, Ope
     if (S_ISDIR(status.st_mode)) {
       return errno_error("open", path, EISDIR);
     }
+  }
+  if (g_held_locks > 0) {  // a child has no locks, so it must not write what they may protect
+    internal::withhold_from_children(descriptor.get());
   }
   return std::shared_ptr<File>(
       std::make_shared<PosixFile>(std::move(descriptor), path, mode != OpenMode::kRead));
@@ -552,6 +571,7 @@ Result<DiskSpace> PosixFileSystem::disk_space(const std::string& path) {
 Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const std::string& path,
                                                         std::string_view holder) {
   WEIR_TRY_ASSIGN(Descriptor descriptor, open_descriptor("lock", path, O_RDWR | O_CREAT));
+  internal::withhold_from_children(descriptor.get());
   if (retry_interrupted([&] { return ::flock(descriptor.get(), LOCK_EX | LOCK_NB); }) != 0) {
     if (errno != EWOULDBLOCK) {
       return errno_error("lock", path, errno);

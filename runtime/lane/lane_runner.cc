@@ -2,6 +2,8 @@
 
 #include "runtime/io/timer_slack.h"
 
+#include <weir/runtime/internal/host_owned.h>
+
 #include <exception>
 #include <utility>
 
@@ -35,6 +37,7 @@ LaneRunner::LaneRunner(LaneScheduler& scheduler, LaneOutbox& outbox,
 void LaneRunner::start_thread() {
   join();  // a previous thread that exited when it was idle
   thread_ = std::thread([this] {
+    const UserCodeScope scope;
     end_waits_on_time();
     while (run_round() || scheduler_.wait(state_, next_due())) {
     }

@@ -1,5 +1,7 @@
 #include "state/registry/http_client.h"
 
+#include <weir/runtime/internal/host_process.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -101,6 +103,7 @@ HttpClient::HttpClient(const ClientConfig& config) : config_(config) {
 }
 
 HttpClient::Handle HttpClient::take_handle() {
+  weir::internal::keep_standard_descriptors();
   const MutexLock lock(mutex_);
   if (idle_.empty()) {
     return {curl_easy_init(), curl_easy_cleanup};

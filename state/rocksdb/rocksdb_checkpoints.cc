@@ -5,8 +5,12 @@
 
 #include <fmt/core.h>
 
+#include <cstdio>
+#include <cstdlib>
 #include <exception>
+#include <unistd.h>
 #include <utility>
+#include <vector>
 
 namespace weir::state {
 namespace {
@@ -66,6 +70,47 @@ Result<std::unique_ptr<DatabaseCore>> open_for_writing(weir::FileSystem& files,
   return core;
 }
 
+// RocksDB's static objects are destroyed before those of the program that are older, such as a global
+// App, and while its threads still run. So exit() first closes the databases that are open.
+//
+// Threading: thread-safe.
+class OpenDatabases {
+ public:
+  // Call after opening it: exit handlers run in reverse order, and this one must precede RocksDB's.
+  static void add(const std::shared_ptr<DatabaseOwner>& database) {
+    static auto& all = *new OpenDatabases();
+    const MutexLock lock(all.mutex_);
+    std::erase_if(all.databases_, [](const auto& one) { return one.expired(); });
+    if (&database->files() == &posix_file_system()) {  // another one may be gone by then
+      all.databases_.push_back(database);
+    }
+  }
+
+ private:
+  OpenDatabases() {
+#ifdef __GLIBC__
+    ::on_exit([](int code, void* all) { static_cast<OpenDatabases*>(all)->close(code); }, this);
+#endif
+  }
+
+  void close(int exit_code) {
+    if (::getpid() != process_) {  // in a child, RocksDB's destructors wait for absent threads
+      std::fflush(nullptr);
+      std::_Exit(exit_code);
+    }
+    const MutexLock lock(mutex_);
+    for (const std::weak_ptr<DatabaseOwner>& one : databases_) {
+      if (const std::shared_ptr<DatabaseOwner> database = one.lock()) {
+        database->close().ignore("the changelogs have the state");
+      }
+    }
+  }
+
+  const pid_t process_ = ::getpid();
+  Mutex mutex_;
+  std::vector<std::weak_ptr<DatabaseOwner>> databases_ WEIR_GUARDED_BY(mutex_);
+};
+
 }  // namespace
 
 Result<std::unique_ptr<CheckpointDatabase>> open_rocksdb_checkpoints(
@@ -74,8 +119,9 @@ Result<std::unique_ptr<CheckpointDatabase>> open_rocksdb_checkpoints(
     WEIR_TRY_ASSIGN(std::unique_ptr<DatabaseCore> core,
                     options.read_only ? open_read_only(files, path, options)
                                       : open_for_writing(files, path, options));
-    return std::unique_ptr<CheckpointDatabase>(std::make_unique<RocksDbDatabase>(
-        std::make_shared<DatabaseOwner>(files, path, options, std::move(core))));
+    auto owner = std::make_shared<DatabaseOwner>(files, path, options, std::move(core));
+    OpenDatabases::add(owner);
+    return std::unique_ptr<CheckpointDatabase>(std::make_unique<RocksDbDatabase>(std::move(owner)));
   } catch (const std::exception& problem) {
     return Error(Errc::kInternal, fmt::format("open checkpoints in {}: {}", path, problem.what()));
   }

@@ -1,14 +1,12 @@
 #include "state/store/store_memory.h"
 
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
 #include <cmath>
 #include <numeric>
 #include <utility>
-#ifdef __GLIBC__
-#include <malloc.h>
-#endif
 
 namespace weir::state {
 namespace {
@@ -23,31 +21,7 @@ constexpr std::size_t kBytesPerPlanningUse = 512;
 constexpr std::size_t kBytesPerTrimmingUse = 1024;
 constexpr std::size_t kLeaseStepMin = 1024;
 constexpr std::size_t kTunedBudgetMin = 16U << 20U;
-
-// glibc serves ever larger blocks from its heap, where rows then split the freed ones: the heap
-// grew to 1.8 times its contents. Mapping large blocks separately costs page faults, so it is only
-// done once a small budget has become tight.
-void map_large_blocks([[maybe_unused]] std::size_t budget_bytes) {
-#ifdef __GLIBC__
-  if (budget_bytes >= kTunedBudgetMin && budget_bytes <= (std::size_t{2} << 30U)) {
-    // NOLINTBEGIN(concurrency-mt-unsafe): it locks the main arena, and sets single words
-    ::mallopt(M_MMAP_THRESHOLD, 64 << 10);
-    ::mallopt(M_MMAP_MAX, 16'384);  // far below vm.max_map_count
-    ::mallopt(M_TRIM_THRESHOLD, 1 << 20);
-    // NOLINTEND(concurrency-mt-unsafe)
-  }
-#endif
-}
-
-// The pages that evicted rows have left are of no use to the spill files' indexes, or to the stores
-// of a thread with another arena.
-void return_free_pages([[maybe_unused]] std::size_t budget_bytes) {
-#ifdef __GLIBC__
-  if (budget_bytes >= kTunedBudgetMin) {
-    ::malloc_trim(0);
-  }
-#endif
-}
+constexpr std::size_t kMappingBudgetMax = std::size_t{2} << 30U;
 
 }  // namespace
 
@@ -124,7 +98,7 @@ MemoryLease::~MemoryLease() {
 MemoryLease::Grant MemoryLease::renew(std::size_t bytes, std::uint64_t uses) {
   const Grant grant = memory_.renew(*this, bytes, uses);
   if (std::exchange(must_trim_, false)) {  // outside the mutex, because it takes milliseconds
-    return_free_pages(memory_.budget_.max_bytes());
+    weir::internal::return_free_pages();
   }
   return grant;
 }
@@ -168,10 +142,16 @@ MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std
     lease.planned_.store(available, std::memory_order_relaxed);
     return {.allowance = available, .renew_at = bytes + step};
   }
-  if (!std::exchange(was_tight_, true)) {
-    map_large_blocks(budget_.max_bytes());
+  // glibc serves ever larger blocks from its heap, where rows then split the freed ones: the heap
+  // grew to 1.8 times its contents. Mapping large blocks separately costs page faults, so it is only
+  // done once a small budget has become tight.
+  const bool is_tuned = budget_.max_bytes() >= kTunedBudgetMin;
+  if (!std::exchange(was_tight_, true) && is_tuned && budget_.max_bytes() <= kMappingBudgetMax) {
+    weir::internal::map_large_blocks();
   }
-  if (uses_since_trim_ > available / kBytesPerTrimmingUse) {
+  // The pages that evicted rows have left are of no use to the spill files' indexes, or to the stores
+  // of a thread with another arena.
+  if (is_tuned && uses_since_trim_ > available / kBytesPerTrimmingUse) {
     uses_since_trim_ = 0;
     lease.must_trim_ = true;
   }

@@ -30,6 +30,11 @@ Result<PartitionId> call_partition_function(const PartitionFunction& function,
     return Error(Errc::kHandlerThrew, fmt::format("the partition function threw for a record of "
                                                   "topic {}: {}",
                                                   record.topic, thrown.what()));
+  } catch (...) {
+    return Error(
+        Errc::kHandlerThrew,
+        fmt::format("the partition function threw for a record of topic {}: not a std::exception",
+                    record.topic));
   }
   if (chosen < 0 || chosen >= partitions) {
     return Error(Errc::kInvalidArgument,

@@ -3,6 +3,7 @@
 #include "log/client/common/topic_partitioner.h"
 
 #include <weir/log/producer.h>
+#include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/memory_budget.h>
 
 namespace weir::log {
@@ -21,13 +22,14 @@ Status check_not_negative(const ProducerRecord& record);
 
 // What Producer and Sender run on: EmbeddedProducer appends to local partitions, and SinkProducer
 // writes through the RecordSink of any other backend. Threading: as Producer.
-class ProducerCore {
+class ProducerCore : public weir::internal::HostOwned {
  public:
   using Callback = Producer::Callback;
   using Future = Producer::Future;
   enum class Linger { kAsSet, kNone };
 
-  virtual ~ProducerCore() = default;
+  // Keeps `log` until the producer is gone.
+  void keep(Backend& log) { log_ = pin(&log); }
 
   virtual Status send(const ProducerRecord& record, Callback done, Linger linger) = 0;
   Result<Future> send_future(const ProducerRecord& record, Linger linger);
@@ -61,6 +63,9 @@ class ProducerCore {
   static std::int32_t size_of(const NullableBytes& bytes) {
     return bytes.is_null() ? -1 : static_cast<std::int32_t>(bytes.size());
   }
+
+ private:
+  Pin log_;
 };
 
 }  // namespace weir::log

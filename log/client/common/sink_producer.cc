@@ -207,12 +207,16 @@ Status SinkProducer::run_callbacks(const WriteRound& round) const {
     } catch (const std::exception& thrown) {
       WEIR_ERROR("a producer's callback threw topic={} error=\"{}\"", *entry.route.topic,
                  thrown.what());
+    } catch (...) {
+      WEIR_ERROR("a producer's callback threw topic={} error=\"not a std::exception\"",
+                 *entry.route.topic);
     }
   }
   return first;
 }
 
 void SinkProducer::run() {
+  const weir::internal::UserCodeScope scope;
   while (const std::unique_ptr<WriteRound> round = next_round()) {
     with_writer([&](RoundWriter& writer) { writer.write(*round); });
     router_.observe(round->delays);

@@ -12,11 +12,20 @@ EmbeddedLog::~EmbeddedLog() = default;
 
 Result<std::unique_ptr<EmbeddedLog>> EmbeddedLog::open(const std::string& path,
                                                        EmbeddedLogOptions options) {
+  // Local, because the constructor is private.
+  class OwnedLog final : public weir::internal::HostOwned, public EmbeddedLog {
+   public:
+    explicit OwnedLog(std::unique_ptr<State> opened) : EmbeddedLog(std::move(opened)) {}
+
+   private:
+    void abandon() override { close().ignore("the next start recovers the directory"); }
+  };
   auto state = std::make_unique<State>();
+  state->executor = OwnedLog::pin(options.executor);
   WEIR_TRY_ASSIGN(state->maintained, MaintainedDirectory::open(path, std::move(options)));
   state->directory = &state->maintained->directory();
   state->admin = std::make_unique<EmbeddedAdmin>(*state->directory);
-  return std::unique_ptr<EmbeddedLog>(new EmbeddedLog(std::move(state)));
+  return std::unique_ptr<EmbeddedLog>(std::make_unique<OwnedLog>(std::move(state)));
 }
 
 Admin& EmbeddedLog::admin() {
@@ -77,6 +86,7 @@ const std::string& EmbeddedLog::state_directory() const {
 }
 
 Status EmbeddedLog::close() {
+  WEIR_TRY(dynamic_cast<weir::internal::HostOwned&>(*this).check_attended());
   return state_->maintained->close();
 }
 

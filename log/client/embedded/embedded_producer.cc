@@ -443,6 +443,9 @@ void EmbeddedProducer::finish(const Finished& finished) {
       } catch (const std::exception& thrown) {
         WEIR_ERROR("a producer's callback threw partition={} error=\"{}\"", batch.name.to_string(),
                    thrown.what());
+      } catch (...) {
+        WEIR_ERROR("a producer's callback threw partition={} error=\"not a std::exception\"",
+                   batch.name.to_string());
       }
     }
   }
@@ -460,6 +463,7 @@ void EmbeddedProducer::finish(const Finished& finished) {
 }
 
 void EmbeddedProducer::run() {
+  const weir::internal::UserCodeScope scope;
   for (;;) {
     const std::uint64_t seen = notifier_->generation();
     Finished finished;

@@ -35,8 +35,9 @@ Result<std::unique_ptr<Producer>> Producer::open(EmbeddedLog& log, ProducerOptio
     WEIR_TRY_ASSIGN(id, directory.next_producer_id());
   }
   auto serdes = options.serde_environment;
-  return std::unique_ptr<Producer>(new Producer(
-      std::make_unique<EmbeddedProducer>(directory, std::move(options), id), std::move(serdes)));
+  auto core = std::make_unique<EmbeddedProducer>(directory, std::move(options), id);
+  core->keep(log);
+  return std::unique_ptr<Producer>(new Producer(std::move(core), std::move(serdes)));
 }
 
 Result<std::unique_ptr<Producer>> Producer::open(Backend& backend, ProducerOptions options) {
@@ -48,6 +49,7 @@ Result<std::unique_ptr<Producer>> Producer::open(Backend& backend, ProducerOptio
   WEIR_TRY(check_producer_options(options));
   auto serdes = options.serde_environment;
   WEIR_TRY_ASSIGN(auto core, SinkProducer::open(backend, std::move(options)));
+  core->keep(backend);
   return std::unique_ptr<Producer>(new Producer(std::move(core), std::move(serdes)));
 }
 
@@ -61,9 +63,11 @@ Result<RecordMetadata> Producer::send_sync(const ProducerRecord& record) {
   return impl_->send_sync(record);
 }
 Status Producer::flush() {
+  WEIR_TRY(impl_->check_attended());
   return impl_->flush();
 }
 Status Producer::close(Duration timeout) {
+  WEIR_TRY(impl_->check_attended());
   return impl_->close(timeout);
 }
 Status Producer::init_transactions() {

@@ -2,6 +2,7 @@
 #include "log/client/common/sender_lanes.h"
 
 #include <weir/log/sender.h>
+#include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -58,7 +59,7 @@ Status check_record(const ProducerRecord& record) {
 
 // The lanes decide; a thread of its own hands their batches to the producer.
 // Threading: as Sender.
-class Sender::Impl {
+class Sender::Impl final : public weir::internal::HostOwned {
  public:
   Impl(std::unique_ptr<Producer> producer, const SenderOptions& options)
       : options_(options),
@@ -66,7 +67,9 @@ class Sender::Impl {
         lanes_({.backoff_base = options.retry_backoff, .backoff_max = options.retry_backoff_max},
                std::chrono::milliseconds(options.producer.delivery_timeout_ms), entropy_seed()),
         thread_([this] { run(); }) {}
-  ~Impl() { close(Duration::max()).ignore("the caller had flush() or close() to learn of it"); }
+  ~Impl() override {
+    close(Duration::max()).ignore("the caller had flush() or close() to learn of it");
+  }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
@@ -214,6 +217,7 @@ void Sender::Impl::wait_for_work() {
 }
 
 void Sender::Impl::run() {
+  const weir::internal::UserCodeScope scope;
   for (;;) {
     Lane* lane = nullptr;
     std::vector<ProducerRecord> records;
@@ -319,9 +323,11 @@ Result<Producer::Future> Sender::send_future(const ProducerRecord& record) {
 }
 
 Status Sender::flush() {
+  WEIR_TRY(impl_->check_attended());
   return impl_->flush();
 }
 Status Sender::close(Duration timeout) {
+  WEIR_TRY(impl_->check_attended());
   return impl_->close(timeout);
 }
 

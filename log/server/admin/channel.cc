@@ -2,6 +2,8 @@
 
 #include "log/client/kafka/unix_socket.h"
 
+#include <weir/runtime/internal/host_process.h>
+
 #include <csignal>
 #include <netdb.h>
 #include <poll.h>
@@ -55,6 +57,7 @@ Status await_socket(int socket, bool writes, const Deadline& deadline) {
 }
 
 Result<Descriptor> connect_socket(const addrinfo& target, const Deadline& deadline) {
+  weir::internal::keep_standard_descriptors();
   Descriptor socket(::socket(target.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!socket.is_open() ||
       (::connect(socket.get(), target.ai_addr, target.ai_addrlen) != 0 && errno != EINPROGRESS)) {

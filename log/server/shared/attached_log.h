@@ -18,7 +18,10 @@ class AttachedLog final : public ClientLog {
                                                      const SharedLogOptions& options);
 
   const std::string& state_directory() const override { return state_directory_; }
-  Status close() override { return successor_->close(); }
+  Status close() override {
+    WEIR_TRY(check_attended());
+    return successor_->close();
+  }
   void collect_metrics(std::vector<MetricSample>& samples) override {
     successor_->collect_metrics(samples);
   }

@@ -1,12 +1,13 @@
 #pragma once
 
 #include <weir/log/shared_log.h>
+#include <weir/runtime/internal/host_owned.h>
 
 namespace weir::log {
 
 // A SharedLog that reaches its records through a Kafka client.
 // Threading: thread-safe.
-class ClientLog : public SharedLog {
+class ClientLog : public weir::internal::HostOwned, public SharedLog {
  public:
   Admin& admin() override { return client().admin(); }
   Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
@@ -29,6 +30,7 @@ class ClientLog : public SharedLog {
 
  private:
   virtual Backend& client() = 0;
+  void abandon() override { close().ignore("the next start recovers the directory"); }
 };
 
 }  // namespace weir::log

@@ -25,6 +25,7 @@ Status HeldLog::with_server(const std::function<Status(const Server&)>& use) {
 }
 
 Status HeldLog::close() {
+  WEIR_TRY(check_attended());
   const MutexLock lock(mutex_);
   server_.reset();
   return log_->close();

@@ -1,13 +1,14 @@
 #pragma once
 
 #include <weir/log/shared_log.h>
+#include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/thread_annotations.h>
 
 namespace weir::log {
 
 // The SharedLog of the process that holds the directory: an embedded log and its server.
 // Threading: thread-safe.
-class HeldLog final : public SharedLog {
+class HeldLog final : public weir::internal::HostOwned, public SharedLog {
  public:
   enum class Role { kFirst, kSuccessor };
   // Errors: kLocked if another process holds the directory.
@@ -54,6 +55,7 @@ class HeldLog final : public SharedLog {
         addresses_(server->addresses()),
         http_address_(server->http_address()),
         server_(std::move(server)) {}
+  void abandon() override { close().ignore("the next start recovers the directory"); }
 
   const std::unique_ptr<EmbeddedLog> log_;
   const std::vector<std::string> addresses_;

@@ -152,6 +152,7 @@ void NodeLog::on_failure(const Error& cause) {
 }
 
 Status NodeLog::close() {
+  WEIR_TRY(check_attended());
   const MutexLock scraping(scrape_mutex_);
   const MutexLock lock(node_mutex_);
   Status closed;

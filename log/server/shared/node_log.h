@@ -3,6 +3,7 @@
 #include "log/server/shared/deferred_admin.h"
 
 #include <weir/log/shared_log.h>
+#include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <atomic>
@@ -13,7 +14,7 @@ class RunningNode;
 
 // The SharedLog of a process that is a node of a cluster. Its clients use the Kafka protocol.
 // Threading: thread-safe.
-class NodeLog final : public SharedLog {
+class NodeLog final : public weir::internal::HostOwned, public SharedLog {
  public:
   // Errors: kLocked if another process holds the directory.
   static Result<std::unique_ptr<NodeLog>> start(const std::string& path,
@@ -44,6 +45,7 @@ class NodeLog final : public SharedLog {
 
  private:
   NodeLog(const std::string& path, const SharedLogOptions& options);
+  void abandon() override { close().ignore("the next start recovers the directory"); }
   Result<Backend*> client();
   // Empty when clients can start. Errors: kClosed, failure().
   Result<std::string> awaited();

@@ -1,5 +1,7 @@
 #include "log/server/socket/dialer.h"
 
+#include <weir/runtime/internal/host_process.h>
+
 #include <arpa/inet.h>
 #include <cerrno>
 #include <netinet/in.h>
@@ -41,6 +43,7 @@ void Dialer::connect(const Result<SocketAddress>& address, Duration timeout) {
     done_(Error(Errc::kUnavailable, "the host name cannot be resolved"));
     return;
   }
+  weir::internal::keep_standard_descriptors();
   Descriptor socket(
       ::socket(address->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!socket.is_open()) {

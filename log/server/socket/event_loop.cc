@@ -1,5 +1,6 @@
 #include "log/server/socket/event_loop.h"
 
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/logger.h>
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -80,7 +81,7 @@ class AsioLoop final : public EventLoop {
     if (watched.assign(socket.get(), failed)) {
       return Error(Errc::kIo, fmt::format("cannot watch a socket: {}", failed.message()));
     }
-    socket.release();
+    weir::internal::withhold_from_children(socket.release());
     return std::unique_ptr<WatchedSocket>(std::make_unique<AsioSocket>(std::move(watched)));
   }
 
@@ -107,6 +108,7 @@ class AsioLoop final : public EventLoop {
 }  // namespace
 
 Result<std::unique_ptr<EventLoop>> EventLoop::start() {
+  weir::internal::keep_standard_descriptors();
   try {
     return std::unique_ptr<EventLoop>(std::make_unique<AsioLoop>());
   } catch (const std::exception& thrown) {

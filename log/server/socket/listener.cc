@@ -1,5 +1,7 @@
 #include "log/server/socket/listener.h"
 
+#include <weir/runtime/internal/host_process.h>
+
 #include <fmt/format.h>
 
 #include <netinet/in.h>
@@ -63,6 +65,7 @@ void Listener::accept_waiting() {
   const auto again = [this] { accept_waiting(); };
   std::vector<AcceptedClient> clients;
   std::optional<Error> failure;
+  weir::internal::keep_standard_descriptors();
   for (int turn = 0; turn < kAcceptsPerTurn; ++turn) {
     SocketAddress peer;
     Descriptor socket(

@@ -33,6 +33,7 @@ Result<std::unique_ptr<Server>> Server::start(EmbeddedLog& log, const ServerOpti
   WEIR_TRY_ASSIGN(ServerConfig config, ServerConfig::parse(options));
   adopt_log_settings(directory, log.state_->maintained->options(), config);
   WEIR_TRY_ASSIGN(auto server, SocketServer::bind(directory, std::move(config)));
+  server->keep(log);
   WEIR_TRY(server->serve(nullptr, [&log] { return recovery_problems(log); }));
   return std::unique_ptr<Server>(std::move(server));
 }

@@ -5,6 +5,7 @@
 #include "log/server/socket/socket_file.h"
 
 #include <weir/log/server.h>
+#include <weir/runtime/internal/host_owned.h>
 
 #include <functional>
 #include <memory>
@@ -16,7 +17,7 @@ namespace weir::log {
 // The client listeners, the broker and the HTTP endpoint of one directory. Binding and serving are
 // separate steps, because a node registers the ports before it can answer.
 // Threading: one thread at a time, except for Server's methods.
-class SocketServer final : public Server {
+class SocketServer final : public weir::internal::HostOwned, public Server {
  public:
   // `directory` outlives the server. Errors: kInvalidConfig, kIo (names the address).
   static Result<std::unique_ptr<SocketServer>> bind(LogDirectory& directory, ServerConfig config);
@@ -29,6 +30,9 @@ class SocketServer final : public Server {
   Status serve(ClusterNode* cluster, std::function<std::string()> problems);
   // Closes the connections as their requests are answered, and waits for that up to `timeout`.
   void drain(Duration timeout);
+
+  // Keeps `log`, which has the directory, until the server is gone.
+  void keep(Backend& log) { log_ = pin(&log); }
 
   const ServerConfig& config() const { return config_; }
   const LogDirectory& directory() const { return directory_; }
@@ -43,6 +47,7 @@ class SocketServer final : public Server {
   Status open_http(std::function<std::string()> problems);
   Status open_attach_socket();
 
+  Pin log_;
   LogDirectory& directory_;
   MetricsRegistry metrics_;
   ServerConfig config_;
