@@ -5,6 +5,7 @@
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
 
@@ -43,6 +44,21 @@ SourceOptions input_source_options(const AppCore& core) {
         internal_topic_name(core.options().application_id, topic.name));
   }
   return reading;
+}
+
+// An ordered input is read until its records can be sorted, whatever memory that takes.
+void warn_if_order_outgrows_budget(const std::string& topic) {
+  constexpr std::size_t kHarmlessBytes = 16U << 20U;
+  static WarnOnce warning;
+  const MemoryBudget& budget = MemoryBudget::process();
+  const std::size_t held = budget.used(MemoryUse::kOrdering);
+  if (held > std::max(budget.max_bytes() / 2, kHarmlessBytes) && warning.is_due()) {
+    WEIR_WARN(
+        "records that wait for event-time order take half of weir.memory.max.bytes and may exceed "
+        "it, as when very many windows close at once; give the process more memory, or aggregate "
+        "fewer keys before this topic topic={} bytes={} budget={}",
+        topic, held, budget.max_bytes());
+  }
 }
 
 InputScheduler::Options scheduler_options(AppCore& core) {
@@ -315,6 +331,9 @@ void TaskInputs::charge(std::span<RecordBlock> blocks) const {
     fetch->charge.set(fetch->charge.bytes() + fetched_bytes(block) +
                       (is_ordered ? block.records.size() * sizeof(Place) : 0));
     fetch->owners.push_back(std::exchange(block.owner, fetch));
+    if (is_ordered) {
+      warn_if_order_outgrows_budget(inputs_[block.assignment].partition.topic);
+    }
   }
 }
 
