@@ -121,8 +121,10 @@ class Resources(HostCase):
                 self.clear()
                 self.assertEqual(self.host("without-descriptors", when), ["refused /dev/null /dev/null /dev/null"])
 
-    def test_a_tight_budget_leaves_the_allocator_alone(self):
-        self.assertEqual(self.host("large-release"), ["count 200000", "mallopt unused", "malloc_trim unused"])
+    def test_a_tight_budget_leaves_the_allocator_alone_and_a_large_release_warns(self):
+        self.assertEqual(self.host("large-release"), ["count 250000", "mallopt unused", "malloc_trim unused"])
+        self.assertEqual(self.stderr.count("records that wait for event-time order take half"), 1)
 
     def test_the_allocator_is_tuned_on_request(self):
         self.assertEqual(self.host("large-release", "tuned"), ["count 60000", "mallopt called", "malloc_trim called"])
+        self.assertNotIn("records that wait for event-time order", self.stderr)

@@ -352,7 +352,7 @@ Status destroy_in_function(const std::string& /*variant*/) {
 
 // Counts the distinct keys of a minute under a small budget.
 Status large_release(const std::string& variant) {
-  const int keys = variant == "tuned" ? 60'000 : 200'000;
+  const int keys = variant == "tuned" ? 60'000 : 250'000;
   if (variant == "tuned") {
     allow_allocator_tuning();
   }
@@ -372,14 +372,19 @@ Status large_release(const std::string& variant) {
       .count({"seen"})
       .to_stream()
       .group_by([](const Windowed<std::string>&, std::int64_t) { return std::string("key"); })
-      .count(kCounts);
+      .windowed_by(minutes)
+      .emit(Emit::kOnClose)
+      .count({"total"})
+      .to_stream()
+      .filter([](std::int64_t total) {
+        say("count " + std::to_string(total));
+        return false;
+      });
   AppOptions options = options_of("host");
   options.memory_max_bytes = 16 << 20;
   make_app(options, std::move(builder).build());
   WEIR_TRY(g_app->start());
   WEIR_TRY(drain());
-  WEIR_TRY_ASSIGN(const auto total, g_app->store(kCounts).get("key"));
-  say("count " + std::to_string(total.value_or(0)));
   say(std::string("mallopt ") + (g_mallopts > 0 ? "called" : "unused"));
   say(std::string("malloc_trim ") + (g_trims > 0 ? "called" : "unused"));
   return g_app->stop(kPatience);
