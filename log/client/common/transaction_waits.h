@@ -3,6 +3,9 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/record.h>
 
+#include <functional>
+#include <string>
+
 namespace weir::log {
 
 // Warns when an open transaction has held back a read_committed source for ten seconds, and then at
@@ -16,7 +19,9 @@ class TransactionWaits {
   };
 
   // The partition is read up to its last stable offset, which is below its high watermark.
-  void observe(Wait& wait, const TopicPartition& partition, Offset offset, MonotonicTime now);
+  // `find_id` returns the transactional id, or an empty string. librdkafka cannot ask for it.
+  void observe(Wait& wait, const TopicPartition& partition, Offset offset, MonotonicTime now,
+               const std::function<std::string()>& find_id = {});
 
  private:
   MonotonicTime quiet_until_{};

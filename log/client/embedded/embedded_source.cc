@@ -65,6 +65,21 @@ bool waits_for_another(const SourceOptions& options, const std::string& topic,
          std::ranges::count(options.read_committed_topics, topic) == 0;
 }
 
+// Empty if it is unknown, as in a read-only process, which has no transaction coordinator.
+std::string id_of_transaction_at(Offset first, const Partition& log, LogDirectory& directory) {
+  if (directory.read_only()) {
+    return {};
+  }
+  const std::vector<ProducerEntry> producers = log.producers().entries();
+  const auto owner = std::ranges::find(producers, first, &ProducerEntry::transaction_first_offset);
+  for (const TransactionCoordinator::Description& known : directory.transactions().list()) {
+    if (owner != producers.end() && known.value.producer_id == owner->id) {
+      return known.transactional_id;
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 EmbeddedSource::EmbeddedSource(LogDirectory& directory, SourceOptions options)
@@ -302,7 +317,9 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
         fail(index, std::move(health).error(), blocks);
       } else if (waits_for_another(options_, assigned.name.topic, at)) {
         waits_.observe(assigned.wait, assigned.name, assigned.position,
-                       directory_.clock().monotonic());
+                       directory_.clock().monotonic(), [this, &assigned] {
+                         return id_of_transaction_at(assigned.position, *assigned.log, directory_);
+                       });
       }
       continue;
     }

@@ -1,4 +1,5 @@
 // Transactions through the Backend port, on a disk in memory.
+#include "tests/support/captured_log.h"
 #include "tests/support/log_fixture.h"
 
 #include <gmock/gmock.h>
@@ -83,6 +84,27 @@ TEST_F(TransactionalSinkTest, ACommitShowsEverythingAtOnce) {
     EXPECT_THAT(committed(partition), ElementsAre("a"));
   }
   EXPECT_EQ(offset_of("group"), 5);
+}
+
+TEST_F(TransactionalSinkTest, AReaderNamesTheTransactionThatHoldsItBack) {
+  const auto later = sink("later");
+  const auto earlier = sink("earlier");
+  for (RecordSink* to : {earlier.get(), later.get()}) {
+    ASSERT_TRUE(to->begin().ok());
+    ASSERT_TRUE(write(*to, "open").ok());
+    ASSERT_TRUE(to->flush().ok());
+  }
+  SourceOptions options;
+  options.read_committed = true;
+  const auto source = log->make_source(options).value();
+  ASSERT_TRUE(source->assign({{"lines", PartitionId(0)}}).ok());
+  ASSERT_TRUE(source->seek(0, Offset(0)).ok());
+  const weir::testing::CapturedLog captured;
+  EXPECT_THAT(source->poll(Duration::zero()).value(), IsEmpty());
+  clock.advance(std::chrono::seconds(10));
+  EXPECT_THAT(source->poll(Duration::zero()).value(), IsEmpty());
+  EXPECT_THAT(captured.text(),
+              HasSubstr("partition=lines-0 offset=0 waited_s=10 transactional.id=earlier"));
 }
 
 TEST_F(TransactionalSinkTest, AnAbortShowsNothing) {
