@@ -100,8 +100,11 @@ Status run_until_signal(Topology topology, AppOptions options, Backend& backend,
           {system_clock(), posix_file_system(), *executor});
   WEIR_TRY(app.start());
   const Result<std::shared_ptr<void>> companion = start_companion(app);
-  while (companion.ok() && !stopping.try_acquire_for(kLookInterval) &&
-         app.state() != AppState::kError) {
+  const auto has_ended = [](AppState state) {  // the companion or a function may call stop()
+    return state == AppState::kError || state == AppState::kPendingShutdown ||
+           state == AppState::kNotRunning;
+  };
+  while (companion.ok() && !stopping.try_acquire_for(kLookInterval) && !has_ended(app.state())) {
   }
   Status failed = companion.ok() ? app.error() : companion.status();
   const MonotonicTime deadline = system_clock().monotonic() + stop_deadline;

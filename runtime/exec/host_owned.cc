@@ -1,8 +1,11 @@
 #include <weir/runtime/internal/host_owned.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
 #include <unistd.h>
+#include <utility>
+#include <vector>
 
 namespace weir::internal {
 namespace {
@@ -20,6 +23,30 @@ struct ExitProbe {
     }
   }
 };
+
+void destroy(HostOwned* object) {
+  void* const memory = dynamic_cast<void*>(object);
+  object->~HostOwned();
+  ::operator delete(memory, kHostOwnedAlignment);
+}
+
+// A user's function may run on a thread that the destructor joins, such as that of an executor. The
+// object then waits for the next call outside one.
+void destroy_unpinned(HostOwned* object) {
+  static auto& mutex = *new Mutex();
+  static auto& waiting = *new std::vector<HostOwned*>();
+  std::vector<HostOwned*> due;
+  {
+    const MutexLock lock(mutex);
+    waiting.push_back(object);
+    if (t_user_code_scopes == 0) {
+      due = std::exchange(waiting, {});
+    }
+  }
+  for (HostOwned* const one : due) {
+    destroy(one);
+  }
+}
 
 }  // namespace
 
@@ -43,17 +70,20 @@ void HostOwned::operator delete(void* memory) {
 }
 
 void HostOwned::operator delete(HostOwned* object, std::destroying_delete_t /*tag*/) {
-  if (object->uses_ > 1 && object->check_attended().ok()) {
+  if (::getpid() != object->process_) {
+    return;
+  }
+  if (object->uses_ > 1 || g_has_user_code_exited) {
     object->abandon();
   }
-  object->release();
+  if (!g_has_user_code_exited && --object->uses_ == 0) {
+    destroy(object);
+  }
 }
 
 void HostOwned::release() {
   if (check_attended().ok() && --uses_ == 0) {
-    void* const memory = dynamic_cast<void*>(this);
-    this->~HostOwned();
-    ::operator delete(memory, kHostOwnedAlignment);
+    destroy_unpinned(this);
   }
 }
 

@@ -115,9 +115,18 @@ class MailboxWatch final : public internal::HostOwned, public SignalWatch {
     thread_.join();
   }
 
+  // A handler that calls exit() deletes a static watch on the thread that the destructor would join.
+  // Unlike other functions of the user, it blocks no other object, so it has no UserCodeScope.
+  static void operator delete(MailboxWatch* watch, std::destroying_delete_t tag) {
+    if (watch->thread_.get_id() != std::this_thread::get_id()) {
+      HostOwned::operator delete(watch, tag);
+    }
+  }
+  static void* operator new(std::size_t bytes) { return HostOwned::operator new(bytes); }
+  static void operator delete(void* memory) { HostOwned::operator delete(memory); }
+
  private:
   void run() {
-    const internal::UserCodeScope scope;
     while (!is_stopping_) {
       ::sem_wait(&mailbox_->arrived);
       for (std::size_t i = 0; i < kSignals.size(); ++i) {

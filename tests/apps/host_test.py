@@ -69,11 +69,12 @@ class Children(HostCase):
 
 class Functions(HostCase):
     def test_exit_keeps_its_code_and_handlers_and_loses_no_record(self):
-        for place, records in (("function", 2), ("callback", 2), ("handler", 1), ("signal", 1), ("main", 1)):
+        for place, records in (("function", 3), ("callback", 2), ("handler", 2), ("signal", 2), ("main", 2)):
             with self.subTest(place):
                 self.clear()
-                self.assertEqual(self.host("exit-in", place, code=7), ["running", "atexit"])
-                self.assertEqual(self.host("count"), [f"count {records}"])
+                printed = self.host("exit-in", place, code=7)
+                self.assertEqual([line for line in printed if line != "queued"], ["running", "atexit"])
+                self.assertEqual(self.host("count")[-1], f"count {records}")
 
     def test_an_exception_of_any_type_is_reported(self):
         for place, line, message in (("function", "error HANDLER_THREW", "not a std::exception"),

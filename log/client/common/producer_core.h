@@ -28,6 +28,12 @@ class ProducerCore : public weir::internal::HostOwned {
   using Future = Producer::Future;
   enum class Linger { kAsSet, kNone };
 
+  // Set on the threads that run the callbacks of producers and senders.
+  static bool& is_callback_thread() {
+    thread_local bool is_set = false;
+    return is_set;
+  }
+
   // Keeps `log` until the producer is gone.
   void keep(Backend& log) { log_ = pin(&log); }
 
@@ -65,6 +71,13 @@ class ProducerCore : public weir::internal::HostOwned {
   }
 
  private:
+  // After exit() in a user's function, this writes what the destructor would have written.
+  void abandon() override {
+    if (!is_callback_thread()) {
+      close(Duration::max()).ignore("the process is exiting");
+    }
+  }
+
   Pin log_;
 };
 

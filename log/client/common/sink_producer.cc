@@ -217,6 +217,7 @@ Status SinkProducer::run_callbacks(const WriteRound& round) const {
 
 void SinkProducer::run() {
   const weir::internal::UserCodeScope scope;
+  is_callback_thread() = true;
   while (const std::unique_ptr<WriteRound> round = next_round()) {
     with_writer([&](RoundWriter& writer) { writer.write(*round); });
     router_.observe(round->delays);

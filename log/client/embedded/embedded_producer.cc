@@ -464,6 +464,7 @@ void EmbeddedProducer::finish(const Finished& finished) {
 
 void EmbeddedProducer::run() {
   const weir::internal::UserCodeScope scope;
+  is_callback_thread() = true;
   for (;;) {
     const std::uint64_t seen = notifier_->generation();
     Finished finished;

@@ -81,6 +81,11 @@ class Sender::Impl final : public weir::internal::HostOwned {
   using Lane = SenderLanes::Lane;
 
   static MonotonicTime now() { return system_clock().monotonic(); }
+  void abandon() override {
+    if (!ProducerCore::is_callback_thread()) {
+      close(Duration::max()).ignore("the process is exiting");
+    }
+  }
   Status refuse_in_callback(const char* call) const;
   Status wait_for_room(std::size_t bytes) WEIR_REQUIRES(mutex_);
   bool is_unanswered(std::uint64_t flush) const WEIR_REQUIRES(mutex_) {
@@ -218,6 +223,7 @@ void Sender::Impl::wait_for_work() {
 
 void Sender::Impl::run() {
   const weir::internal::UserCodeScope scope;
+  ProducerCore::is_callback_thread() = true;
   for (;;) {
     Lane* lane = nullptr;
     std::vector<ProducerRecord> records;

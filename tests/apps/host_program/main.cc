@@ -246,6 +246,8 @@ Status exiting_child(const std::string& variant) {
 Status exit_in(const std::string& place) {
   std::atexit([] { say("atexit"); });
   WEIR_TRY(open_all());
+  static const auto lingering = log::Producer::open(*g_log, {.linger_ms = 60'000}).value();
+  WEIR_TRY(place == "callback" ? Status() : lingering->send(kIn, "key", "queued"));
   if (place == "callback") {
     WEIR_TRY(g_producer->send(kIn, "key", "act", {}, [](const auto&) { call_exit(); }));
   } else if (place == "signal") {
