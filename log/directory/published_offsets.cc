@@ -1,6 +1,7 @@
 #include "log/directory/published_offsets.h"
 
 #include "log/directory/directory_layout.h"
+#include "log/storage/wal/wal_reader.h"
 
 #include <weir/runtime/logger.h>
 
@@ -24,6 +25,19 @@ PublishedOffsets::PublishedOffsets(FileSystem& files, std::string log_folder,
         "the directory was not closed and has no readable {}, so its last records may be missing; "
         "run `weir log seal`",
         watermarks_path_);
+    read_logged_ends();
+  }
+}
+
+void PublishedOffsets::read_logged_ends() {
+  const Result<WalContents> wal = read_wal(files_, std::string(parent_path(watermarks_path_)));
+  if (!wal.ok()) {
+    return;
+  }
+  for (const auto& [partition, tail] : wal->tails) {
+    if (!tail.batches.empty()) {
+      logged_ends_[partition] = tail.batches.back().header.next_offset();
+    }
   }
 }
 
@@ -75,6 +89,11 @@ Status PublishedOffsets::refresh(Partition& partition) const {
           std::max(at.log_start, checkpointed(checkpoints_.log_starts, name).value_or(Offset(0)));
       end = std::max(
           {start, checkpoints_.durable_end(name), is_exact ? at.high_watermark : at.log_end});
+      // Missing metadata records would make all topics unreadable.
+      if (const auto logged = logged_ends_.find({partition.options().topic_id, name.partition});
+          logged != logged_ends_.end() && name.topic != kMetadataTopic) {
+        end = std::max(end, logged->second);
+      }
       if (metadata_applied_) {
         end = std::max(start, checkpointed(checkpoints_.high_watermarks, name).value_or(start));
       }

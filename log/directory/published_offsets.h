@@ -4,9 +4,11 @@
 #include "log/storage/partition/partition.h"
 #include "log/storage/partition/watermarks.h"
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace weir::log {
 
@@ -30,6 +32,9 @@ class PublishedOffsets {
   Status refresh(Partition& partition) const;
 
  private:
+  // After a crash and without the watermarks, only the write-ahead log knows the last records.
+  void read_logged_ends() WEIR_REQUIRES(mutex_);
+
   FileSystem& files_;
   const std::string log_folder_;
   const std::string watermarks_path_;
@@ -38,6 +43,7 @@ class PublishedOffsets {
   std::unique_ptr<Watermarks> watermarks_ WEIR_GUARDED_BY(mutex_);  // null until the file exists
   std::optional<std::uint64_t> generation_ WEIR_GUARDED_BY(mutex_);
   LogCheckpoints checkpoints_ WEIR_GUARDED_BY(mutex_);
+  std::map<std::pair<Uuid, PartitionId>, Offset> logged_ends_ WEIR_GUARDED_BY(mutex_);
 };
 
 }  // namespace weir::log

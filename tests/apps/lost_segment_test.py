@@ -75,11 +75,14 @@ class LostSegments(StorageCase):
         max(self.partition.glob("*.log")).unlink()
         watermarks = Path(self.data, "wal/watermarks")
         aside = watermarks.rename(Path(self.folder, "aside"))
+        self.weir("consume", "t", code=6)
+        self.assertIn("offsets 0 to 1 of t-0 are missing", self.stderr)
+        self.assertIn("run `weir log seal`", self.stderr)
+        for path in Path(self.data).glob("wal/*.wal"):
+            path.unlink()
         self.weir("consume", "t")
         self.assertIn("its last records may be missing", self.stderr)
         aside.rename(watermarks)
-        for path in Path(self.data).glob("wal/*.wal"):
-            path.unlink()
         self.weir("produce", "t", stdin=b"c\n")
         self.assertIn("partition=t-0 offsets=0-1", self.stderr)
 
