@@ -74,6 +74,7 @@ class Functions(HostCase):
                 self.clear()
                 printed = self.host("exit-in", place, code=7)
                 self.assertEqual([line for line in printed if line != "queued"], ["running", "atexit"])
+                self.assertEqual("queued records are not written" in self.stderr, place == "callback")
                 self.assertEqual(self.host("count")[-1], f"count {records}")
 
     def test_an_exception_of_any_type_is_reported(self):

@@ -1,5 +1,7 @@
 #include "log/client/common/producer_core.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -53,6 +55,16 @@ Status check_not_negative(const ProducerRecord& record) {
                              record.timestamp, record.topic));
   }
   return {};
+}
+
+bool ProducerCore::can_close_abandoned(const Status& attended) {
+  if (is_callback_thread() && !attended.ok()) {
+    WEIR_WARN(
+        "a producer's callback has called exit(), so queued records are not written; flush and "
+        "exit "
+        "outside the callback");
+  }
+  return !is_callback_thread();
 }
 
 Error ProducerCore::refuse_in_callback(const char* call) {

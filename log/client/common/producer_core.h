@@ -34,6 +34,10 @@ class ProducerCore : public weir::internal::HostOwned {
     return is_set;
   }
 
+  // Whether abandon() can wait for the queue of a producer or sender. A callback cannot. If it has
+  // called exit(), as `attended` tells, no destructor follows, so this warns.
+  static bool can_close_abandoned(const Status& attended);
+
   // Keeps `log` until the producer is gone.
   void keep(Backend& log) { log_ = pin(&log); }
 
@@ -73,7 +77,7 @@ class ProducerCore : public weir::internal::HostOwned {
  private:
   // After exit() in a user's function, this writes what the destructor would have written.
   void abandon() override {
-    if (!is_callback_thread()) {
+    if (can_close_abandoned(check_attended())) {
       close(Duration::max()).ignore("the process is exiting");
     }
   }

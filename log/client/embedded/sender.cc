@@ -82,7 +82,7 @@ class Sender::Impl final : public weir::internal::HostOwned {
 
   static MonotonicTime now() { return system_clock().monotonic(); }
   void abandon() override {
-    if (!ProducerCore::is_callback_thread()) {
+    if (ProducerCore::can_close_abandoned(check_attended())) {
       close(Duration::max()).ignore("the process is exiting");
     }
   }
