@@ -78,7 +78,8 @@ constexpr std::string_view kShareResetSetting = "share.auto.offset.reset";
 
 // Numbers have the range of their type here; the broker's bounds are checked separately.
 std::span<const GroupProperty> group_properties() {
-  static const std::vector<GroupProperty> table = [] {
+  // Never destroyed, because the threads of a static log outlive it.
+  static const auto& table = *new std::vector<GroupProperty>([] {
     std::vector<GroupProperty> all{
         {.name = kShareResetSetting,
          .member = &GroupSettings::share_auto_offset_reset,
@@ -97,7 +98,7 @@ std::span<const GroupProperty> group_properties() {
     }
     std::ranges::sort(all, {}, &GroupProperty::name);
     return all;
-  }();
+  }());
   return table;
 }
 
@@ -221,7 +222,7 @@ std::optional<std::int64_t> GroupSettings::share_reset_duration_ms() const {
 }
 
 std::span<const Property<ModernGroupConfig>> modern_group_properties() {
-  static const BrokerGroupProperties properties;
+  static const auto& properties = *new BrokerGroupProperties();  // as in group_properties()
   return properties.all();
 }
 

@@ -136,8 +136,9 @@ std::string validity_problem(const X509* certificate) {
 // The listeners, the node transport and the HTTP endpoints each load the same files.
 bool is_repeated_warning(const std::string& warning) {
   constexpr std::size_t kWarningsMax = 64;  // above it, all are forgotten
-  static Mutex mutex;
-  static std::set<std::string> given;
+  // Never destroyed, because the threads of a static server outlive them.
+  static auto& mutex = *new Mutex();
+  static auto& given = *new std::set<std::string>();
   const MutexLock lock(mutex);
   if (given.size() >= kWarningsMax) {
     given.clear();
