@@ -10,7 +10,7 @@ import random
 import zoneinfo
 
 from console_support import ConsoleCase
-from support import BIN, SEED
+from support import BIN, SEED, wait_until
 
 ZONES = ("Europe/Berlin", "America/New_York", "Asia/Kathmandu")
 SALES = [("a", 1, "2026-03-02T08:10:00Z"), ("a", 2, "2026-03-02T08:20:00Z"), ("b", 4, "2026-03-02T23:30:00Z")]
@@ -158,9 +158,11 @@ class RecordedTypes(ResultsCase):
     def test_the_console(self):
         self.load("Europe/Berlin", SALES)
         console = self.start("weir", "serve", "--listen", "127.0.0.1:0", "--console", "0")
-        [record] = console.get("topics/out/records?key=b")["records"]
-        self.assertEqual(record["key"]["text"], "b@2026-03-03T00:00:00+01:00/2026-03-04T00:00:00+01:00")
+        # The recorded types and the applications are read in the background.
+        wait_until(lambda: [one["key"].get("text") for one in console.get("topics/out/records?key=b")["records"]]
+                   == ["b@2026-03-03T00:00:00+01:00/2026-03-04T00:00:00+01:00"])
         self.assertEqual(console.get("topics/out/records?keyFormat=hex")["records"][0]["key"]["format"], "hex")
+        wait_until(lambda: console.get("apps")["applications"])
         [app] = console.get("apps")["applications"]
         self.assertEqual((app["outputTopics"], app["progress"]["offsets"]), (["out"], "3"))
         address = console.find(r"listening on (\S+)\n")

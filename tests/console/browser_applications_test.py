@@ -121,6 +121,9 @@ class ApplicationIncidents(IncidentCase):
         self.assertEqual(self.pipeline("temperatures", "rooms", self.here, "--until-end").wait(TIMEOUT), 0)
         self.open(self.server)
         self.see_rows("applications", ("Latest results", "Throughput"), [["hourly-maxima", "0/s"]])
+        # The recorded types are read in the background, and the page of records does not reload.
+        self.until(lambda: [one["key"]["format"] for one in self.server.get("topics/hourly-maxima/records")["records"]],
+                   ["windowed"])
         self.click("hourly-maxima", "tbody")
         self.until(lambda: [[cell.split("]")[-1] for cell in row] for row in self.rows("records", "Key", "Value")],
                    [["hall@2026-03-01T09:00:00Z/2026-03-01T10:00:00Z", "20"]])
