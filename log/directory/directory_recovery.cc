@@ -42,6 +42,18 @@ void warn_of_lost_ends(const LogManager& logs, const FormerWatermarks& former) {
   }
 }
 
+// Lets recovery report the missing offsets, as it does below a checkpointed high watermark.
+void adopt_watermarks(const FormerWatermarks& former, const MetadataImage& image,
+                      OffsetCheckpoint& high_watermarks) {
+  for (const auto& [name, topic] : image.topics()) {
+    for (auto at = former.lower_bound({topic.id, PartitionId(0)});
+         at != former.end() && at->first.first == topic.id; ++at) {
+      Offset& known = high_watermarks[{name, at->first.second}];
+      known = std::max(known, at->second);
+    }
+  }
+}
+
 }  // namespace
 
 Result<std::unique_ptr<FileLock>> claim_directory(const DirectoryContext& context) {
@@ -83,6 +95,13 @@ Status DirectoryRecovery::run() {
                                       : read_former_watermarks(files, layout.watermarks);
   WEIR_TRY(logs_.create_watermarks());
   WEIR_TRY(open_metadata());
+  // With a write-ahead log, they only cause a warning: a copy of a running directory has watermarks
+  // beyond its records.
+  if (!has_wal_contents_) {
+    cache_.read([&](const MetadataImage& image) {
+      adopt_watermarks(former, image, context_.start.high_watermarks);
+    });
+  }
   WEIR_TRY(folders_.sweep());
   WEIR_TRY(context_.start.clean ? Status() : recover_all());
   warn_of_lost_ends(logs_, former);

@@ -1,7 +1,9 @@
 """A lost segment revives neither aborted records nor deleted keys."""
 
 import json
+import os
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
@@ -84,7 +86,24 @@ class LostSegments(StorageCase):
         self.assertIn("its last records may be missing", self.stderr)
         aside.rename(watermarks)
         self.weir("produce", "t", stdin=b"c\n")
-        self.assertIn("partition=t-0 offsets=0-1", self.stderr)
+        self.assertIn("offsets 0 to 1 were durable and are gone; the log continues at 2", self.stderr)
+
+    def test_watermarks_beyond_the_write_ahead_log_are_a_warning(self):
+        """As in a copy of a running directory."""
+        self.create("t")
+        with subprocess.Popen(self.command("weir", "serve", "--listen", "0"), stdout=subprocess.PIPE) as server:
+            self.assertIn(b"listening", server.stdout.readline())
+            self.weir("produce", "t", stdin=b"a\n")
+            server.send_signal(signal.SIGSTOP)
+            os.waitpid(server.pid, os.WUNTRACED)
+            shutil.copytree(self.data, self.backup, ignore=shutil.ignore_patterns("socket"))
+            server.send_signal(signal.SIGCONT)
+            self.weir("produce", "t", stdin=b"b\nc\n")
+            server.kill()
+        shutil.copy(Path(self.data, "wal/watermarks"), Path(self.backup, "wal"))
+        self.reset()
+        self.weir("produce", "t", stdin=b"d\n")
+        self.assertIn("partition=t-0 offsets=1-2", self.stderr)
 
     def test_records_after_damage_survive_a_second_crash_without_a_write_ahead_log(self):
         self.fill()
