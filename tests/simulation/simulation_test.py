@@ -83,7 +83,7 @@ class Idle(unittest.TestCase):
         self.assertGreater(requests["Heartbeat"], 1)  # so the counts are real
         self.assertLessEqual(requests["Fetch"], 8, requests)
         self.assertLessEqual(requests["Metadata"], 8, requests)  # no missing topic is polled
-        self.assertLessEqual(sum(requests.values()), 65, requests)
+        self.assertLessEqual(sum(requests.values()), 56, requests)
 
 
 class Tools(unittest.TestCase):

@@ -21,13 +21,13 @@ std::shared_ptr<const ApplicationCatalog> ApplicationCache::catalog(Duration wai
 
 std::shared_ptr<const ApplicationCatalog> ApplicationCache::catalog(Duration age_max,
                                                                     Duration wait_max) {
-  const auto current = catalog_.get(calls_, {age_max, age_max, wait_max}, [this] {
-    return Result<ApplicationCatalog>(read_application_catalog(sources_));
+  const std::shared_ptr<const ApplicationCatalog> earlier = catalog_.latest();
+  const auto current = catalog_.get(calls_, {age_max, age_max, wait_max}, [this, earlier] {
+    return Result<ApplicationCatalog>(read_application_catalog(sources_, earlier.get()));
   });
   if (current.ok()) {
     return *current;
   }
-  const std::shared_ptr<const ApplicationCatalog> earlier = catalog_.latest();
   auto outdated = std::make_shared<ApplicationCatalog>(earlier ? *earlier : ApplicationCatalog());
   outdated->errors = {fmt::format(
       "Applications and session processors may be missing, because they cannot be listed: {}.",

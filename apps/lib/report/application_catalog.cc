@@ -18,6 +18,15 @@ namespace {
 constexpr Duration kPlansTimeMax = std::chrono::seconds(10);
 constexpr std::size_t kSnapshotBytesMax = 32U << 20U;
 
+// Changes with each record of the topic of plans. It also changes every minute, because a recreated
+// topic can have the same offsets.
+Result<std::string> version_of_plans(Admin& admin) {
+  WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic("__weir_plans"));
+  WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets({topic.name, PartitionId(0)}));
+  return fmt::format("{} {}", at.last_stable.value(),
+                     system_clock().monotonic() / std::chrono::minutes(1));
+}
+
 Status add_recorded_plans(const ApplicationSources& sources, ApplicationCatalog& catalog) {
   BoundedBackend log(*sources.log, kPlansTimeMax, [] { return false; });
   WEIR_TRY_ASSIGN(auto plans, read_application_plans(log, posix_file_system(), sources.state_dir));
@@ -32,6 +41,34 @@ Status add_recorded_plans(const ApplicationSources& sources, ApplicationCatalog&
   for (auto& [id, entry] : catalog.entries) {
     entry.runs = std::move(runs[id]);
   }
+  return {};
+}
+
+// Reading the plans from a cluster opens several consumers, so it is repeated only after a change.
+// Plans in a state directory have no version.
+Status add_current_plans(const ApplicationSources& sources, const ApplicationCatalog* earlier,
+                         ApplicationCatalog& catalog) {
+  const auto local = list_applications(posix_file_system(), sources.state_dir);
+  if (!local.ok() || !local->empty()) {
+    return add_recorded_plans(sources, catalog);
+  }
+  const Result<std::string> version = version_of_plans(sources.log->admin());
+  if (!version.ok()) {
+    const Errc code = version.error().code();
+    return code != Errc::kUnknownTopic && is_retriable(code) ? version.status()
+                                                             : add_recorded_plans(sources, catalog);
+  }
+  if (earlier == nullptr || earlier->plans_version != *version) {
+    WEIR_TRY(add_recorded_plans(sources, catalog));
+  } else {
+    for (const auto& [id, entry] : earlier->entries) {
+      if (entry.plan.has_value() || entry.plan_error.has_value()) {
+        catalog.entries[id] = {
+            .plan = entry.plan, .plan_error = entry.plan_error, .runs = entry.runs};
+      }
+    }
+  }
+  catalog.plans_version = *version;
   return {};
 }
 
@@ -153,7 +190,8 @@ Result<AppSnapshot> ask_for_snapshot(const ApplicationSources& sources,
   return snapshot;
 }
 
-ApplicationCatalog read_application_catalog(const ApplicationSources& sources) {
+ApplicationCatalog read_application_catalog(const ApplicationSources& sources,
+                                            const ApplicationCatalog* earlier) {
   ApplicationCatalog catalog;
   const auto note = [&](const char* what, const Status& read) {
     if (!read.ok()) {
@@ -167,7 +205,7 @@ ApplicationCatalog read_application_catalog(const ApplicationSources& sources) {
     answers.push_back(
         std::async(std::launch::async, ask_for_snapshot, std::cref(sources), address));
   }
-  note("The recorded plans cannot be read", add_recorded_plans(sources, catalog));
+  note("The recorded plans cannot be read", add_current_plans(sources, earlier, catalog));
   for (const ApplicationSources::Local& local : sources.locals) {
     catalog.entries[local.id].is_sessions = local.processor != nullptr;
   }

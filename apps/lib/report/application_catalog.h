@@ -62,10 +62,13 @@ struct ApplicationCatalog {
   std::vector<std::string> errors = {};  // of sources that could not be read
   // False if only a permission is missing, or nothing listens at an address, as during a restart.
   bool has_outage = false;
+  std::string plans_version = {};  // of the log's plans and runs in `entries`; empty if unknown
 };
 
 // Reads the recorded plans, the groups and the state directory, and asks each given address.
-ApplicationCatalog read_application_catalog(const ApplicationSources& sources);
+// Unchanged plans are taken from `earlier`, which may be null.
+ApplicationCatalog read_application_catalog(const ApplicationSources& sources,
+                                            const ApplicationCatalog* earlier);
 
 // The message of an error, without the client's advice about its connection settings. That advice
 // is wrong if only some nodes are down.

@@ -4,14 +4,20 @@
 
 #include <weir/log/lag.h>
 
+#include <algorithm>
+#include <iterator>
+
 namespace weir::report {
 
 Result<std::vector<GroupLag>> group_lags(Backend& backend, const std::string& group) {
   Admin& admin = backend.admin();
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets, admin.group_offsets(group));
+  std::vector<TopicPartition> partitions;
+  std::ranges::transform(offsets, std::back_inserter(partitions), &PartitionOffset::first);
+  WEIR_TRY_ASSIGN(const auto ends, admin.list_partition_offsets(partitions));
   std::vector<GroupLag> lags;
   for (const auto& [partition, committed] : offsets) {
-    WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets(partition));
+    const PartitionOffsets& at = ends[lags.size()];
     WEIR_TRY_ASSIGN(const std::int64_t lag,
                     log::lag_between(backend, partition, committed.offset, at.high_watermark));
     lags.push_back({partition, committed, at.high_watermark, lag});

@@ -8,6 +8,9 @@ namespace weir::log {
 
 Result<std::int64_t> lag_between(Backend& backend, const TopicPartition& partition, Offset position,
                                  Offset end) {
+  if (position >= end) {
+    return 0;  // without a request
+  }
   WEIR_TRY_ASSIGN(const PartitionOffsets at, backend.admin().offsets(partition));
   position = std::max(position, at.log_start);
   if (position >= end) {
