@@ -9,7 +9,7 @@ from pathlib import Path
 
 from service import Service
 
-QUANTITIES = ("memory MB", "descriptors", "disk MB")
+QUANTITIES = ("memory MB", "descriptors", "disk MB", "segments")
 SAMPLES_MIN = 3
 
 
@@ -28,6 +28,11 @@ def disk_bytes(folder: Path) -> int:
     return total
 
 
+def segment_count(folder: Path) -> int:
+    """A node keeps about 1 KB of memory for each."""
+    return sum(name.endswith(".log") and len(name) == 24 for _, _, names in os.walk(folder) for name in names)
+
+
 class Levels:
     """The samples of each process since its last start."""
 
@@ -39,8 +44,9 @@ class Levels:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 pages = int(Path(f"/proc/{process.pid}/statm").read_text(encoding="utf-8").split()[1])
                 memory, descriptors = pages * os.sysconf("SC_PAGE_SIZE"), len(os.listdir(f"/proc/{process.pid}/fd"))
+                disk, segments = disk_bytes(service.folder), segment_count(service.folder)
                 self.samples[service.incarnation].append(
-                    (time.monotonic() / 3600, memory / 1e6, descriptors, disk_bytes(service.folder) / 1e6)
+                    (time.monotonic() / 3600, memory / 1e6, descriptors, disk / 1e6, segments)
                 )
 
     def row(self, service: Service) -> str:
