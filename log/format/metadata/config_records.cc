@@ -5,9 +5,8 @@
 namespace weir::log {
 namespace {
 
-// Never destroyed, because the threads of a static log outlive them.
-const std::string& kSegmentBytes = *new std::string("segment.bytes");
-const std::string& kInternalSegmentBytes = *new std::string("internal.segment.bytes");
+const std::string kSegmentBytes = "segment.bytes";
+const std::string kInternalSegmentBytes = "internal.segment.bytes";
 
 bool is_below_kafkas_minimum(const std::string& segment_bytes) {
   constexpr std::int64_t kMinimum = 1 << 20;  // of segment.bytes in LogConfig of Kafka 4
