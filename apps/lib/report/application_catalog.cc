@@ -54,9 +54,8 @@ Status add_current_plans(const ApplicationSources& sources, const ApplicationCat
   }
   const Result<std::string> version = version_of_plans(sources.log->admin());
   if (!version.ok()) {
-    const Errc code = version.error().code();
-    return code != Errc::kUnknownTopic && is_retriable(code) ? version.status()
-                                                             : add_recorded_plans(sources, catalog);
+    return is_retriable(version.error().code()) ? version.status()
+                                                : add_recorded_plans(sources, catalog);
   }
   if (earlier == nullptr || earlier->plans_version != *version) {
     WEIR_TRY(add_recorded_plans(sources, catalog));

@@ -61,8 +61,7 @@ bool ProducerCore::can_close_abandoned(const Status& attended) {
   if (is_callback_thread() && !attended.ok()) {
     WEIR_WARN(
         "a producer's callback has called exit(), so queued records are not written; flush and "
-        "exit "
-        "outside the callback");
+        "exit outside the callback");
   }
   return !is_callback_thread();
 }
