@@ -25,7 +25,6 @@ LARGE_CLASSES = {
     ("operators/task/task.h", "Task"): 39,
     ("runtime/lane/lane_shard.h", "LaneShard"): 32,
     ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 47,
-    ("state/include/weir/state/key_value_store.h", "KeyValueStore"): 60,
 }
 SKIPPED_FOLDERS = {"data", "released", "__pycache__"}
 QUOTES_THE_RULES = ("scripts/check_style.py", "tests/scripts/")

@@ -1,3 +1,5 @@
+#include "state/store/evictor.h"
+
 #include <weir/state/key_value_store.h>
 
 #include <algorithm>
@@ -43,7 +45,7 @@ Status AttemptScope::reserve() {
     entries_.push_back(entry);
     bytes += write.value.has_value() ? write.value->size() : 0;
   }
-  return bytes > 0 ? store_->room_for(bytes) : Status();
+  return bytes > 0 ? store_->evictor_->room_for(bytes) : Status();
 }
 
 Status AttemptScope::promote() {

@@ -78,13 +78,12 @@ void CheckpointJob::Copies::add(const Entry& entry) {
 
 void CheckpointJob::preserve(Entry& entry) {
   std::uint8_t expected = generation_;
-  if (entry.dirty.compare_exchange_strong(expected, KeyValueStore::kBusy,
-                                          std::memory_order_acquire)) {
+  if (entry.dirty.compare_exchange_strong(expected, Entry::kBusy, std::memory_order_acquire)) {
     preserved_.add(entry);
-    entry.dirty.store(KeyValueStore::kClean, std::memory_order_release);
+    entry.dirty.store(Entry::kClean, std::memory_order_release);
     return;
   }
-  while (expected == KeyValueStore::kBusy) {
+  while (expected == Entry::kBusy) {
     std::this_thread::yield();
     expected = entry.dirty.load(std::memory_order_acquire);
   }
@@ -96,14 +95,13 @@ void CheckpointJob::copy_frozen() {
     prefetch_behind(entries_, i);
     Entry* entry = entries_[i];
     std::uint8_t expected = generation_;
-    if (entry->dirty.compare_exchange_strong(expected, KeyValueStore::kBusy,
-                                             std::memory_order_acquire)) {
+    if (entry->dirty.compare_exchange_strong(expected, Entry::kBusy, std::memory_order_acquire)) {
       built_.add(*entry);
-      entry->dirty.store(KeyValueStore::kClean, std::memory_order_release);
+      entry->dirty.store(Entry::kClean, std::memory_order_release);
       continue;
     }
     // The acquiring reads here are what makes preserved_ readable below.
-    while (expected == KeyValueStore::kBusy) {
+    while (expected == Entry::kBusy) {
       std::this_thread::yield();
       expected = entry->dirty.load(std::memory_order_acquire);
     }

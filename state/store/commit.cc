@@ -1,8 +1,8 @@
-#include "state/store/checkpoint_job.h"
+#include "state/store/checkpointer.h"
 #include "state/store/entries.h"
+#include "state/store/evictor.h"
 #include "state/store/large_values.h"
 #include "state/store/ordered_index.h"
-#include "state/store/radix_sort.h"
 #include "state/store/row_codec.h"
 #include "state/timed/key_index.h"
 #include "state/timed/retention.h"
@@ -17,7 +17,7 @@
 #include <string>
 #include <utility>
 
-// The commit scope: plain reads and writes, emission, changelog, promote and drop.
+// The commit scope: plain reads and writes, changelog, promote, drop and checkpoint.
 
 namespace weir::state {
 namespace {
@@ -30,6 +30,38 @@ constexpr std::size_t kPromoteSlice = 1024;
 Status KeyValueStore::put(ByteView key, NullableBytes value, Timestamp timestamp) {
   WEIR_TRY_ASSIGN(Entry * entry, find_or_load(key, hash(key)));
   return put(entry, value, timestamp);
+}
+
+void KeyValueStore::join_scope(Entry* entry) {
+  scope_.push_back(entry);
+  scope_bytes_ += sizeof(Entry) + entry->key_footprint();
+  entry->open_size = Entry::kNull;
+}
+
+Status KeyValueStore::put_slow(Entry* entry, NullableBytes value, Timestamp timestamp) {
+  if (value.size() > UINT32_MAX / 2) {
+    return Error(Errc::kRecordTooLarge, fmt::format("store {} cannot hold a value of {} bytes",
+                                                    options_.name, value.size()));
+  }
+  if (value.size() > Entry::kInlineValue) {
+    WEIR_TRY(evictor_->room_for(value.size()));
+  }
+  write_open(entry, value, timestamp);
+  return {};
+}
+
+void KeyValueStore::write_open(Entry* entry, NullableBytes value, Timestamp timestamp) {
+  if (value.size() >= kLargeValueBytes) [[unlikely]] {
+    note_large_write(options_, *entry, value.size(), large_appends_);
+  }
+  if (entry->open_size == Entry::kNone) {
+    join_scope(entry);
+  }
+  changelog_current_ = false;
+  const std::size_t before = Entry::heap_footprint(entry->open, entry->open_size);
+  table_.set_value(entry->open, entry->open_size, value, timestamp);
+  scope_bytes_ += Entry::heap_footprint(entry->open, entry->open_size);
+  scope_bytes_ -= before;
 }
 
 Result<NullableValue> KeyValueStore::get(ByteView key) {
@@ -63,7 +95,7 @@ NullableValue KeyValueStore::read(const Entry& entry, ReadView view) const {
 Result<std::optional<OwnedValue>> KeyValueStore::get_committed(ByteView key) {
   const internal::FairMutex::Lock latch(latch_);
   queries_.fetch_add(1, std::memory_order_relaxed);
-  if (const Entry* entry = lookup(key, hash(key)); entry != nullptr) {
+  if (const Entry* entry = table_.lookup(key, hash(key)); entry != nullptr) {
     const NullableValue found = read(*entry, ReadView::kCommitted);
     if (!found.has_value()) {
       return std::optional<OwnedValue>();
@@ -73,7 +105,7 @@ Result<std::optional<OwnedValue>> KeyValueStore::get_committed(ByteView key) {
   if (!may_be_checkpointed() || !may_be_cold(cold_key(key))) {
     return std::optional<OwnedValue>();
   }
-  WEIR_TRY_ASSIGN(const std::optional<std::string> stored, checkpoints_->get(key));
+  WEIR_TRY_ASSIGN(const std::optional<std::string> stored, checkpointer_->stored()->get(key));
   if (!stored.has_value()) {
     return std::optional<OwnedValue>();
   }
@@ -82,44 +114,6 @@ Result<std::optional<OwnedValue>> KeyValueStore::get_committed(ByteView key) {
   }
   return std::optional<OwnedValue>(
       OwnedValue{stored->substr(sizeof(Timestamp)), load_be<Timestamp>(stored->data())});
-}
-
-std::vector<KeyValueStore::Entry*> KeyValueStore::take_pending() {
-  // Sorted beside the entries, which are all over memory.
-  std::vector<std::pair<std::uint32_t, Entry*>> order;
-  order.reserve(pending_.size());
-  for (std::size_t i = 0; i < pending_.size(); ++i) {
-    prefetch_behind(pending_, i);
-    Entry* entry = pending_[i];
-    entry->flags &= static_cast<std::uint8_t>(~kPending);
-    order.emplace_back(entry->last_change, entry);
-  }
-  radix_sort(order, [](const auto& item) { return item.first; });
-  std::vector<Entry*> entries(order.size());
-  std::transform(order.begin(), order.end(), entries.begin(),
-                 [](const auto& item) { return item.second; });
-  pending_.clear();
-  pending_bytes_ = 0;
-  change_sequence_ = 0;
-  return entries;
-}
-
-void KeyValueStore::renumber_pending() {
-  std::sort(pending_.begin(), pending_.end(),
-            [](const Entry* a, const Entry* b) { return a->last_change < b->last_change; });
-  change_sequence_ = 0;
-  for (Entry* entry : pending_) {
-    entry->last_change = ++change_sequence_;
-  }
-}
-
-void KeyValueStore::forget_pending() {
-  for (Entry* entry : pending_) {
-    entry->flags &= static_cast<std::uint8_t>(~kPending);
-  }
-  pending_.clear();
-  pending_bytes_ = 0;
-  change_sequence_ = 0;
 }
 
 void KeyValueStore::order_changelog(const std::function<bool(ByteView key)>& is_last) {
@@ -139,7 +133,7 @@ Status KeyValueStore::write_changelog(RecordSink& sink, SinkTopic topic, Partiti
     prefetch_behind(scope_, i);
     const Entry& entry = *scope_[i];
     batch[filled++] = {.key = key(entry),
-                       .value = view(entry.open, entry.open_size),
+                       .value = Entry::view(entry.open, entry.open_size),
                        .timestamp = entry.open.timestamp,
                        .headers = has_headers ? codec_->headers(&entry) : HeadersView()};
     changelog_bytes_ += batch[filled - 1].key.size() + batch[filled - 1].value.size();
@@ -175,12 +169,11 @@ Status KeyValueStore::promote(const StorePosition& after) {
                              options_.name));
   }
   if (options_.mode == StoreMode::kDirect) {
-    return promote_direct(after);
+    WEIR_TRY(promote_direct(after));
+  } else {
+    promote_entries();
   }
-  promote_entries();
-  position_ = after;
-  promoted_at_ = clock_.now();
-  caught_up_ = true;
+  checkpointer_->catch_up(after);
   metrics_.promotes.add(1);
   close_scope();
   return {};
@@ -197,7 +190,7 @@ void KeyValueStore::promote_entries() {
     for (const std::size_t end = std::min(scope_.size(), i + kPromoteSlice); i < end; ++i) {
       prefetch_behind(scope_, i);
       promote_entry(*scope_[i]);
-      has_dead = has_dead || scope_[i]->committed_size == kNull;
+      has_dead = has_dead || scope_[i]->committed_size == Entry::kNull;
     }
     promoting_ = i < scope_.size();
   }
@@ -207,25 +200,17 @@ void KeyValueStore::promote_entries() {
 }
 
 void KeyValueStore::promote_entry(Entry& entry) {
-  preserve_frozen(entry);
-  const bool is_dirty = entry.dirty.load(std::memory_order_acquire) != kClean;
-  if (is_dirty) {
-    dirty_bytes_ -= footprint(entry);
-  }
-  free_value(entry.committed, entry.committed_size);
-  entry.committed = entry.open;
-  entry.committed_size = entry.open_size;
-  entry.open_size = kNone;
-  if (entry.committed_size == kNull) {
+  checkpointer_->change(entry, [&] {
+    table_.free_value(entry.committed, entry.committed_size);
+    entry.committed = entry.open;
+    entry.committed_size = entry.open_size;
+    entry.open_size = Entry::kNone;
+  });
+  if (entry.committed_size == Entry::kNull) {
     ++deletes_;
     if (key_index_ != nullptr) {
       key_index_->update(entry);
     }
-  }
-  if (is_dirty) {
-    dirty_bytes_ += footprint(entry);
-  } else {
-    mark_dirty(entry);
   }
 }
 
@@ -235,7 +220,7 @@ Status KeyValueStore::promote_direct(const StorePosition& after) {
   std::vector<std::string> stored(scope_.size());
   for (std::size_t i = 0; i < scope_.size(); ++i) {
     const Entry& entry = *scope_[i];
-    const NullableBytes bytes = view(entry.open, entry.open_size);
+    const NullableBytes bytes = Entry::view(entry.open, entry.open_size);
     StoreChange change{.key = key(entry), .value = {}};
     if (!bytes.is_null()) {
       stored[i].resize(sizeof(Timestamp));
@@ -247,19 +232,13 @@ Status KeyValueStore::promote_direct(const StorePosition& after) {
   }
   std::sort(changes.begin(), changes.end(),
             [](const StoreChange& a, const StoreChange& b) { return a.key < b.key; });
-  StorePosition position = after;
-  position.time = clock_.now();
-  if (Status written = checkpoints_->write(changes, position); !written.ok()) {
+  if (Status written = checkpointer_->write(changes, after, Checkpointer::Progress::kCaughtUp);
+      !written.ok()) {
     return std::move(written).error().with_context("commit store " + options_.name);
   }
   if (retention_ != nullptr) {
     retention_->on_promote();
   }
-  position_ = after;
-  promoted_at_ = clock_.now();
-  caught_up_ = true;
-  metrics_.promotes.add(1);
-  close_scope();
   return {};
 }
 
@@ -275,17 +254,16 @@ Status KeyValueStore::drop() {
 }
 
 void KeyValueStore::roll_back() {
-  if (changelog_begun_ && caught_up_) {
-    checkpoint_time_ = promoted_at_;  // the changelog may now extend past position_
-    caught_up_ = false;
+  if (changelog_begun_) {
+    checkpointer_->fall_behind();
   }
   if (retention_ != nullptr) {
     retention_->on_roll_back();
   }
-  forget_pending();
+  pending_.forget();
   for (Entry* entry : scope_) {
-    free_value(entry->open, entry->open_size);
-    entry->open_size = kNone;
+    table_.free_value(entry->open, entry->open_size);
+    entry->open_size = Entry::kNone;
   }
   close_scope();
 }
@@ -299,14 +277,57 @@ void KeyValueStore::close_scope() {
   changelog_current_ = false;
   early_commit_ = false;
   ++scope_epoch_;
-  uses_before_scope_ = uses_;
   if (options_.mode == StoreMode::kDirect) {
     const internal::FairMutex::Lock latch(latch_);
     release_all();
     ++checkpoint_version_;
   }
   reclaim_deleted();
-  relieve();
+  evictor_->on_scope_closed();
+}
+
+std::size_t KeyValueStore::dirty_bytes() const {
+  return checkpointer_->dirty_bytes() + checkpointer_->frozen_bytes() + scope_bytes_;
+}
+
+const std::optional<StorePosition>& KeyValueStore::position() const {
+  return checkpointer_->position();
+}
+
+Result<std::optional<StorePosition>> KeyValueStore::checkpoint_position() {
+  CheckpointStore* const stored = checkpointer_->stored();
+  return stored == nullptr ? std::optional<StorePosition>() : stored->position();
+}
+
+bool KeyValueStore::checkpoint_running() const {
+  return checkpointer_->is_running();
+}
+
+Status KeyValueStore::begin_checkpoint() {
+  WEIR_TRY(poll_checkpoint());
+  return checkpointer_->start(changelog_begun_);
+}
+
+Status KeyValueStore::poll_checkpoint() {
+  checkpointer_->poll();
+  yield_memory();
+  return checkpointer_->take_failure();
+}
+
+Status KeyValueStore::wait_checkpoint() {
+  checkpointer_->finish();
+  return checkpointer_->take_failure();
+}
+
+void KeyValueStore::on_checkpoint(const CheckpointJob& job) {
+  {
+    const internal::FairMutex::Lock latch(latch_);
+    ++checkpoint_version_;
+  }
+  if (job.has_deletes()) {
+    release_deleted(job.entries());
+  }
+  publish_metrics();
 }
 
 AttemptScope KeyValueStore::open_attempt() {

@@ -29,9 +29,7 @@ void OrderedIndex::clear() {
 }
 
 void OrderedIndex::purge() {
-  const auto is_dead = [](const Entry* entry) {
-    return (entry->flags & KeyValueStore::kLive) == 0;
-  };
+  const auto is_dead = [](const Entry* entry) { return (entry->flags & Entry::kLive) == 0; };
   std::erase_if(fresh_, is_dead);
   for (std::vector<Item>& run : runs_) {
     std::erase_if(run, [&](const Item& item) { return is_dead(item.entry); });

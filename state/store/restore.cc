@@ -1,6 +1,7 @@
 #include "state/spill/spilled_checkpoint.h"
-#include "state/store/checkpoint_job.h"
+#include "state/store/checkpointer.h"
 #include "state/store/cold_rows.h"
+#include "state/store/evictor.h"
 #include "state/store/ordered_index.h"
 #include "state/store/row_codec.h"
 #include "state/timed/key_index.h"
@@ -65,16 +66,17 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
   if (!is_warming()) {
     return {};
   }
-  SpilledCheckpoint* const spill = spilled_checkpoints_.get();
+  SpilledCheckpoint* const spill = checkpointer_->spill();
   bool fits = metrics_.evictions.value() == 0 && !has_preloaded(spill);
   const auto has_room = [&] {
-    if (resident_bytes() > std::min(renew_at_, allowance_ / 8 * 7)) {
-      renew_lease();
+    if (evictor_->resident_bytes() >
+        std::min(evictor_->renew_at(), evictor_->allowance() / 8 * 7)) {
+      evictor_->renew_lease();
     }
-    return !is_above(7);
+    return !evictor_->is_above(7);
   };
   WEIR_TRY_ASSIGN(const std::unique_ptr<CheckpointIterator> rows,
-                  checkpoints_->scan(*warm_from_, std::nullopt));
+                  checkpointer_->stored()->scan(*warm_from_, std::nullopt));
   std::optional<std::string> resume_at;
   for (std::size_t count = 0; rows->valid(); rows->next(), ++count) {
     if (count == keys_max) {
@@ -85,13 +87,13 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
       WEIR_INFO("store does not fit in memory store={} bytes={} bound={}", options_.name,
                 bytes_used(), memory_limit());
       fits = false;
-      limit_spill();
+      evictor_->limit_spill();
     }
     if (!fits && count % kPreloadedRowsPerCheck == 0 && !has_room()) {
-      evict(6);  // the spill file's index grows
+      evictor_->evict(6);  // the spill file's index grows
     }
     const std::uint64_t key_hash = hash(rows->key());
-    if (lookup(rows->key(), key_hash) != nullptr) {
+    if (table_.lookup(rows->key(), key_hash) != nullptr) {
       continue;
     }
     if (fits) {
@@ -118,10 +120,7 @@ Status KeyValueStore::restore(std::span<const RecordView> records, const StorePo
     return Error(Errc::kInvalidArgument,
                  fmt::format("store {} is restored while its commit scope is open", options_.name));
   }
-  if (caught_up_) {
-    checkpoint_time_ = promoted_at_;
-    caught_up_ = false;
-  }
+  checkpointer_->fall_behind();
   Result<std::span<const RecordView>> rows = codec_->from_changelog(records);
   if (!rows.ok()) {
     return std::move(rows).error().with_context("restore store " + options_.name);
@@ -146,7 +145,7 @@ Status KeyValueStore::restore_rows(std::span<const RecordView> records,
     if (i >= kPrefetchAhead) {
       WEIR_TRY_ASSIGN(Entry * entry,
                       apply_restored(records[i - kPrefetchAhead], hashes[i % kPrefetchAhead]));
-      if (entry->committed_size == kNull) {
+      if (entry->committed_size == Entry::kNull) {
         deleted.push_back(entry);
       }
     }
@@ -163,15 +162,15 @@ Status KeyValueStore::restore_rows(std::span<const RecordView> records,
   } else {
     deletes_ += deleted.size();
   }
-  position_ = after;
+  checkpointer_->restore_to(after);
   if (retention_ != nullptr) {
-    remember(retention_->after_restore(count));
+    checkpointer_->remember(retention_->after_restore(count));
   }
   close_scope();
   if (options_.mode == StoreMode::kMemory && bytes_used() > options_.hot_bytes_max) {
-    return no_space();
+    return evictor_->no_space();
   }
-  return std::exchange(failure_, Status());
+  return checkpointer_->take_failure();
 }
 
 Result<KeyValueStore::Entry*> KeyValueStore::apply_restored(const RecordView& record,
@@ -183,17 +182,9 @@ Result<KeyValueStore::Entry*> KeyValueStore::apply_restored(const RecordView& re
   if (entry == nullptr) {
     WEIR_TRY_ASSIGN(entry, insert(record.key.view(), key_hash));
   }
-  preserve_frozen(*entry);
-  const bool is_dirty = entry->dirty.load(std::memory_order_acquire) != kClean;
-  if (is_dirty) {
-    dirty_bytes_ -= footprint(*entry);
-  }
-  set_value(entry->committed, entry->committed_size, record.value, record.timestamp);
-  if (is_dirty) {
-    dirty_bytes_ += footprint(*entry);
-  } else {
-    mark_dirty(*entry);
-  }
+  checkpointer_->change(*entry, [&] {
+    table_.set_value(entry->committed, entry->committed_size, record.value, record.timestamp);
+  });
   if (key_index_ != nullptr) {
     key_index_->update(*entry);
   }
@@ -223,23 +214,17 @@ Status KeyValueStore::restore_direct(std::span<const RecordView> records,
     }
     changes.push_back(change);
   }
-  StorePosition position = after;
-  position.time = checkpoint_time();
-  WEIR_TRY(checkpoints_->write(changes, position));
-  position_ = after;
+  WEIR_TRY(checkpointer_->write(changes, after, Checkpointer::Progress::kRestoring));
+  checkpointer_->restore_to(after);
   close_scope();
   return {};
 }
 
 Status KeyValueStore::finish_restore(const StorePosition& at) {
   if (options_.mode == StoreMode::kDirect) {
-    StorePosition position = at;
-    position.time = clock_.now();
-    WEIR_TRY(checkpoints_->write({}, position));
+    WEIR_TRY(checkpointer_->write({}, at, Checkpointer::Progress::kCaughtUp));
   }
-  position_ = at;
-  promoted_at_ = clock_.now();
-  caught_up_ = true;
+  checkpointer_->catch_up(at);
   return {};
 }
 
@@ -270,28 +255,18 @@ Status KeyValueStore::rewrite_changelog(RecordSink& sink, SinkTopic topic, Parti
 }
 
 Status KeyValueStore::clear() {
-  finish_checkpoint();
-  if (checkpoints_ != nullptr) {
-    // First: what is in memory would otherwise hide what is still there.
-    WEIR_TRY(checkpoints_->clear());
-  }
-  forget_pending();
+  checkpointer_->finish();
+  // First, because what is in memory would otherwise hide what is still there.
+  WEIR_TRY(checkpointer_->clear());
+  pending_.forget();
   scope_.clear();
   release_all();
   if (retention_ != nullptr) {
     retention_->on_clear();
   }
-  dirty_.clear();
-  dirty_bytes_ = 0;
-  frozen_bytes_ = 0;
-  position_.reset();
-  checkpointed_.reset();
   warm_from_.reset();
   complete_ = true;
   cold_->clear();
-  checkpoint_time_ = kNoTimestamp;
-  caught_up_ = false;
-  failure_ = Status();
   close_scope();
   ++checkpoint_version_;
   return {};

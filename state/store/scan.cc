@@ -1,3 +1,4 @@
+#include "state/store/checkpointer.h"
 #include "state/store/ordered_index.h"
 
 #include <weir/runtime/endian.h>
@@ -65,8 +66,8 @@ class MergingIterator final : public StoreIterator {
       return;
     }
     const std::optional<ByteView> to(range_.to);
-    auto opened = range_.reverse ? store_.checkpoints_->scan_reverse(range_.from, to)
-                                 : store_.checkpoints_->scan(range_.from, to);
+    auto opened = range_.reverse ? store_.checkpointer_->stored()->scan_reverse(range_.from, to)
+                                 : store_.checkpointer_->stored()->scan(range_.from, to);
     if (!opened.ok()) {
       status_ = Error(opened.error()).with_context("scan store " + store_.options_.name);
       return;
@@ -142,9 +143,9 @@ class MergingIterator final : public StoreIterator {
 void KeyValueStore::update_index() {
   if (!index_->active()) {
     index_->activate();
-    for (std::size_t i = 0; i <= slot_mask_; ++i) {
-      if (slots_[i].entry != 0) {
-        index_->add(entry_at(slots_[i].entry - 1));
+    for (std::uint32_t index = 0; index < table_.end_index(); ++index) {
+      if (Entry* entry = table_.at(index); (entry->flags & Entry::kLive) != 0) {
+        index_->add(entry);
       }
     }
   }

@@ -1,5 +1,6 @@
 #include "state/timed/key_index.h"
 
+#include "state/store/checkpointer.h"
 #include "state/timed/indexed_checkpoint.h"
 
 #include <weir/runtime/endian.h>
@@ -114,8 +115,8 @@ class KeyIndex::Page {
       };
       const std::string from = bound(first_);
       const std::string to = KeyRange::after(bound(last_));
-      WEIR_TRY_ASSIGN(stored_, reverse_ ? store_.checkpoints_->scan_reverse(from, to)
-                                        : store_.checkpoints_->scan(from, to));
+      WEIR_TRY_ASSIGN(stored_, reverse_ ? store_.checkpointer_->stored()->scan_reverse(from, to)
+                                        : store_.checkpointer_->stored()->scan(from, to));
     }
     return {};
   }
@@ -140,7 +141,7 @@ class KeyIndex::Page {
       if (end != nullptr && (reverse_ ? position < *end : position > *end)) {
         break;
       }
-      if (store_.lookup(row_key, KeyValueStore::hash(row_key)) == nullptr) {
+      if (store_.table_.lookup(row_key, KeyValueStore::hash(row_key)) == nullptr) {
         found_.push_back(std::move(row_key));
       }
     }
@@ -150,9 +151,9 @@ class KeyIndex::Page {
     if (found_.empty()) {
       return {};
     }
-    WEIR_TRY_ASSIGN(
-        const std::vector<std::optional<std::string>> rows,
-        store_.checkpoints_->get_many(std::vector<ByteView>(found_.begin(), found_.end())));
+    WEIR_TRY_ASSIGN(const std::vector<std::optional<std::string>> rows,
+                    store_.checkpointer_->stored()->get_many(
+                        std::vector<ByteView>(found_.begin(), found_.end())));
     for (std::size_t i = 0; i < rows.size(); ++i) {
       const std::optional<std::string>& row = rows[i];
       if (!row.has_value()) {
@@ -196,15 +197,15 @@ TimedRow KeyIndex::row_at(ByteView key, const Position& position) const {
 
 bool KeyIndex::is_stale(const Entry& entry) {
   const bool has_value =
-      entry.committed_size != KeyValueStore::kNull || !KeyValueStore::value(entry).is_null();
-  return has_value != ((entry.flags & KeyValueStore::kIndexed) != 0);
+      entry.committed_size != Entry::kNull || !KeyValueStore::value(entry).is_null();
+  return has_value != ((entry.flags & Entry::kIndexed) != 0);
 }
 
 void KeyIndex::update(Entry& entry) {
   if (!is_stale(entry)) {
     return;
   }
-  if ((entry.flags & KeyValueStore::kIndexed) != 0) {
+  if ((entry.flags & Entry::kIndexed) != 0) {
     remove(entry);
     return;
   }
@@ -212,28 +213,28 @@ void KeyIndex::update(Entry& entry) {
   auto found = keys_.find(row.key);
   if (found == keys_.end()) {
     found = keys_.try_emplace(std::string(row.key)).first;
-    store_.key_index_bytes_ += kIndexBytesPerKey + row.key.size();
+    bytes_ += kIndexBytesPerKey + row.key.size();
   }
   found->second.emplace_hint(found->second.end(), position_of(row), &entry);
-  store_.key_index_bytes_ += kIndexBytesPerRow;
-  entry.flags |= KeyValueStore::kIndexed;
+  bytes_ += kIndexBytesPerRow;
+  entry.flags |= Entry::kIndexed;
 }
 
 void KeyIndex::remove(Entry& entry) {
   const TimedRow row = parse_row_key(kind_, KeyValueStore::key(entry));
   const auto found = keys_.find(row.key);
   found->second.erase(position_of(row));
-  store_.key_index_bytes_ -= kIndexBytesPerRow;
+  bytes_ -= kIndexBytesPerRow;
   if (found->second.empty()) {
     keys_.erase(found);
-    store_.key_index_bytes_ -= kIndexBytesPerKey + row.key.size();
+    bytes_ -= kIndexBytesPerKey + row.key.size();
   }
-  entry.flags &= static_cast<std::uint8_t>(~KeyValueStore::kIndexed);
+  entry.clear_flag(Entry::kIndexed);
 }
 
 void KeyIndex::clear() {
   keys_.clear();
-  store_.key_index_bytes_ = 0;
+  bytes_ = 0;
 }
 
 Status KeyIndex::fetch(ByteView key, const TimeRange& range, ReadView view, std::string& buffer,

@@ -20,6 +20,12 @@ class KeyIndex {
 
   explicit KeyIndex(KeyValueStore& store) : store_(store), kind_(store.options().schema.kind) {}
 
+  // The rows of aligned windows are found without it.
+  static bool is_needed(const StoreSchema& schema) {
+    return schema.is_timed() && (schema.kind != StoreKind::kWindow || !schema.is_aligned);
+  }
+  std::size_t bytes() const { return bytes_; }
+
   // Whether update() has anything to do. Needs no latch on the store's thread.
   static bool is_stale(const Entry& entry);
   // Adds or removes the entry after its value has changed.
@@ -45,6 +51,7 @@ class KeyIndex {
   KeyValueStore& store_;
   const StoreKind kind_;
   std::unordered_map<std::string, Rows, Hash, std::equal_to<>> keys_;
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace weir::state

@@ -1,5 +1,7 @@
 #include "state/timed/retention.h"
 
+#include "state/store/checkpointer.h"
+#include "state/store/evictor.h"
 #include "state/timed/version_flags.h"
 
 #include <weir/state/row_key.h>
@@ -31,10 +33,10 @@ Status Retention::on_open() {
         Errc::kInvalidArgument,
         fmt::format("store {} has a negative retention; use 0 ms or more", store_.options().name));
   }
-  if (!store_.checkpointed_.has_value()) {
+  if (!store_.checkpointer_->has_checkpoint()) {
     return {};
   }
-  WEIR_TRY_ASSIGN(const auto rows, store_.checkpoints_->scan_reverse({}, std::nullopt));
+  WEIR_TRY_ASSIGN(const auto rows, store_.checkpointer_->stored()->scan_reverse({}, std::nullopt));
   // A checkpoint of another kind of store is cleared before the restore.
   if (rows->valid() && rows->key().size() >= row_prefix_size(schema_.kind)) {
     on_restored_row(rows->key());
@@ -46,7 +48,7 @@ void Retention::on_write(const Entry& entry) {
   if (!ignores(KeyValueStore::value(entry))) {
     store_.observed_time_ = std::max(store_.observed_time_, row_time(&entry));
   }
-  if (entry.open_size == KeyValueStore::kNull && entry.committed_size == KeyValueStore::kNull) {
+  if (entry.open_size == Entry::kNull && entry.committed_size == Entry::kNull) {
     ++scope_deletes_;
   }
   const std::vector<Entry*>& scope = store_.scope_;
@@ -117,9 +119,9 @@ Status Retention::before_changelog() {
   writes_since_pass_ += store_.scope_.size();
   prune_scope(before);
   // A pass reads the whole table, so it waits until enough time or enough writes have passed.
-  const bool is_due = is_behind_ ||
-                      time_before(before, schema_.retention_ms / 4) > expired_before_ ||
-                      (before > expired_before_ && writes_since_pass_ >= store_.next_index_ / 4);
+  const bool is_due =
+      is_behind_ || time_before(before, schema_.retention_ms / 4) > expired_before_ ||
+      (before > expired_before_ && writes_since_pass_ >= store_.table_.end_index() / 4);
   if (!is_due) {
     return {};
   }
@@ -129,10 +131,12 @@ Status Retention::before_changelog() {
 
 bool Retention::is_out_of_memory(std::size_t rows_visited) {
   const auto is_overdrawn = [&] {
-    return store_.resident_bytes() > store_.allowance_ + (store_.allowance_ / 8);
+    return store_.evictor_->resident_bytes() >
+           store_.evictor_->allowance() + (store_.evictor_->allowance() / 8);
   };
-  if (store_.resident_bytes() > store_.renew_at_ && rows_visited % kExpiredRowsMin == 0) {
-    store_.renew_lease();
+  if (store_.evictor_->resident_bytes() > store_.evictor_->renew_at() &&
+      rows_visited % kExpiredRowsMin == 0) {
+    store_.evictor_->renew_lease();
   }
   is_behind_ = rows_visited >= kExpiredRowsMin && is_overdrawn();
   return is_behind_;
@@ -150,20 +154,20 @@ void Retention::prune_scope(Timestamp before) {
     if (time < before) {
       erase(*entry);
     }
-    if (entry->open_size != KeyValueStore::kNull || entry->committed_size != KeyValueStore::kNull ||
+    if (entry->open_size != Entry::kNull || entry->committed_size != Entry::kNull ||
         time == store_.observed_time_) {
       return false;
     }
-    entry->open_size = KeyValueStore::kNone;
+    entry->open_size = Entry::kNone;
     return true;
   });
 }
 
 void Retention::expire_resident(Timestamp before) {
   std::size_t absent = 0;
-  for (std::uint32_t index = 0; index < store_.next_index_; ++index) {
-    Entry& entry = *store_.entry_at(index);
-    if ((entry.flags & KeyValueStore::kLive) == 0 || row_time(&entry) >= before) {
+  for (std::uint32_t index = 0; index < store_.table_.end_index(); ++index) {
+    Entry& entry = *store_.table_.at(index);
+    if ((entry.flags & Entry::kLive) == 0 || row_time(&entry) >= before) {
       continue;
     }
     if (KeyValueStore::value(entry).is_null()) {
@@ -178,18 +182,18 @@ void Retention::expire_resident(Timestamp before) {
 Status Retention::expire_stored(Timestamp before) {
   const std::string end = row_keys_in({.from = before}).from;
   if (std::exchange(is_behind_, false) && store_.options().mode == StoreMode::kHot) {
-    store_.finish_checkpoint();
-    store_.evict(4);
+    store_.checkpointer_->finish();
+    store_.evictor_->evict(4);
   }
   if (store_.may_be_checkpointed()) {
-    WEIR_TRY_ASSIGN(const auto rows, store_.checkpoints_->scan(resume_at_, end));
+    WEIR_TRY_ASSIGN(const auto rows, store_.checkpointer_->stored()->scan(resume_at_, end));
     for (std::size_t visited = 0; rows->valid(); rows->next(), ++visited) {
-      if (is_out_of_memory(visited) || store_.bytes_used() > store_.refuse_above()) {
+      if (is_out_of_memory(visited) || store_.bytes_used() > store_.evictor_->refuse_above()) {
         resume_at_ = rows->key();
         return {};
       }
       const std::uint64_t hash = KeyValueStore::hash(rows->key());
-      if (store_.lookup(rows->key(), hash) == nullptr) {
+      if (store_.table_.lookup(rows->key(), hash) == nullptr) {
         WEIR_TRY_ASSIGN(Entry * entry, store_.insert_stored(rows->key(), hash, rows->value()));
         erase(*entry);
       }

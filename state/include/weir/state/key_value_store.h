@@ -5,12 +5,13 @@
 #include <weir/runtime/executor.h>
 #include <weir/state/checkpoint_store.h>
 #include <weir/state/fair_mutex.h>
+#include <weir/state/internal/entry_table.h>
+#include <weir/state/internal/pending_results.h>
 #include <weir/state/key_hash.h>
 #include <weir/state/key_range.h>
 #include <weir/state/store_iterator.h>
 #include <weir/state/store_metrics.h>
 #include <weir/state/store_schema.h>
-#include <weir/state/table_memory.h>
 #include <weir/state/timed_row.h>
 
 #include <algorithm>
@@ -71,13 +72,13 @@ struct OwnedValue {
 
 class AttemptScope;
 class CheckpointJob;
+class Checkpointer;
 class ColdRows;
+class Evictor;
 class KeyIndex;
-class MemoryLease;
 class OrderedIndex;
 class Retention;
 class RowCodec;
-class SpilledCheckpoint;
 
 /// One partition of a store that maps byte keys to byte values with timestamps.
 ///
@@ -120,28 +121,7 @@ class KeyValueStore {
   /// The opaque entry of one key, which occupies one cache line. Read it through the functions of
   /// the store. A pointer to it is valid until the next `promote()`, `drop()`, `restore()` or
   /// `clear()`. Unless the entry was written, `yield_memory()` also invalidates it.
-  struct alignas(64) Entry {
-    /// @cond INTERNAL
-    // The timestamp and bytes of a value. `bytes` holds the value or a pointer to a HeapValue.
-    struct Value {
-      Timestamp timestamp = kNoTimestamp;
-      char bytes[8] = {};
-    };
-
-    char key[16] = {};              // inline and zero-padded, or a pointer and a 32-bit size
-    Value committed;                // read by the checkpoint's thread under `dirty`
-    Value open;                     // the value in the commit scope
-    std::uint32_t tag = 0;          // high half of the hash
-    std::uint32_t last_change = 0;  // sequence of mark_pending()
-    std::uint8_t key_size = 0;
-    std::uint8_t committed_size = 0;
-    std::uint8_t open_size = 0;
-    std::uint8_t flags = 0;
-    std::uint8_t touched = 0;  // low bits of the scope that last used it
-    std::atomic<std::uint8_t> dirty{0};
-    /// @endcond
-  };
-  static_assert(sizeof(Entry) == 64);
+  using Entry = internal::StoreEntry;
 
   /// Opens a store. `checkpoints` must be null in `kMemory` and is required otherwise. If
   /// `background` is null, `begin_checkpoint()` builds checkpoints on the calling thread.
@@ -160,7 +140,7 @@ class KeyValueStore {
   /// excess.
   void set_hot_bytes_max(std::size_t bytes) { options_.hot_bytes_max = bytes; }
   /// Returns the smaller of `hot_bytes_max` and the store's present allowance from the budget.
-  std::size_t memory_limit() const { return std::min(options_.hot_bytes_max, allowance_); }
+  std::size_t memory_limit() const;
   /// Returns memory that the budget has assigned to other stores, if the commit scope is
   /// unused. `poll_checkpoint()` and `begin_checkpoint()` call it.
   void yield_memory();
@@ -168,10 +148,10 @@ class KeyValueStore {
   /// Returns the hash of a key, for the functions that take one.
   static std::uint64_t hash(ByteView key) { return internal::hash_key(key); }
   /// Starts loading the key's hash table slot into the CPU cache.
-  void prefetch(std::uint64_t hash) const;
+  void prefetch(std::uint64_t hash) const { table_.prefetch(hash); }
   /// Starts loading the key's entry into the CPU cache. Call it a few records after `prefetch()`,
   /// when the slot has arrived.
-  void prefetch_entry(std::uint64_t hash) const;
+  void prefetch_entry(std::uint64_t hash) const { table_.prefetch_entry(hash); }
 
   /// Returns the key's entry, or null if it is not in memory. It does not read the checkpoint.
   Entry* find(ByteView key, std::uint64_t hash);
@@ -189,7 +169,7 @@ class KeyValueStore {
 
   /// Returns the entry's value, including changes in the commit scope. The view is valid until the
   /// next `put()` of the key, `promote()` or `drop()`.
-  static NullableBytes value(const Entry& entry);
+  static NullableBytes value(const Entry& entry) { return entry.latest_value(); }
   /// Returns the timestamp of `value()`, or `kNoTimestamp` if there is no value.
   static Timestamp timestamp(const Entry& entry);
   ///@{
@@ -198,7 +178,7 @@ class KeyValueStore {
   static Timestamp committed_timestamp(const Entry& entry);
   ///@}
   /// Returns the entry's key.
-  static ByteView key(const Entry& entry);
+  static ByteView key(const Entry& entry) { return entry.key_view(); }
 
   /// Writes a value to the commit scope. A null value deletes the key.
   ///
@@ -230,12 +210,12 @@ class KeyValueStore {
 
   /// Marks the entry as having a result in the record cache that waits to be emitted, and moves it
   /// to the end of the emission order. Returns true if it was not pending before.
-  bool mark_pending(Entry* entry);
+  bool mark_pending(Entry* entry) { return pending_.mark(entry); }
   /// Returns the pending entries in the order of their last `mark_pending()`, and clears their
   /// marks.
-  std::vector<Entry*> take_pending();
+  std::vector<Entry*> take_pending() { return pending_.take(); }
   /// Returns the size of the pending keys and values, to compare with the record cache's limit.
-  std::size_t pending_bytes() const { return pending_bytes_; }
+  std::size_t pending_bytes() const { return pending_.bytes(); }
   /// Returns the number of pending entries.
   std::size_t pending_count() const { return pending_.size(); }
 
@@ -269,14 +249,11 @@ class KeyValueStore {
   /// restore the changelog from `position()` before using the store again.
   void roll_back();
   /// Returns the size of the entries that are not checkpointed, including the commit scope.
-  std::size_t dirty_bytes() const { return dirty_bytes_ + frozen_bytes_ + scope_bytes_; }
+  std::size_t dirty_bytes() const;
   /// Returns the memory that the store uses, in bytes.
-  std::size_t bytes_used() const {
-    return live_entries_ * sizeof(Entry) + slot_bytes_ + heap_bytes_ + key_index_bytes_ +
-           spill_bytes_;
-  }
+  std::size_t bytes_used() const;
   /// Returns the number of entries in memory.
-  std::size_t entries() const { return live_entries_; }
+  std::size_t entries() const { return table_.size(); }
   /// Returns whether the store exceeds its memory limit and cannot shrink before the next
   /// `promote()`.
   bool needs_early_commit() const { return early_commit_; }
@@ -291,7 +268,7 @@ class KeyValueStore {
   /// and in `kMemory` it does nothing.
   Status begin_checkpoint();
   /// Returns whether a checkpoint is in progress.
-  bool checkpoint_running() const { return job_ != nullptr; }
+  bool checkpoint_running() const;
   /// Completes a checkpoint that has finished, without blocking. Call it periodically.
   ///
   /// Errors: A failed checkpoint is reported once. Its keys become dirty again, and no data is
@@ -304,7 +281,7 @@ class KeyValueStore {
   /// Returns the position of the durable checkpoint, or `std::nullopt` if there is none.
   Result<std::optional<StorePosition>> checkpoint_position();
   /// Returns the position that was last promoted or restored.
-  const std::optional<StorePosition>& position() const { return position_; }
+  const std::optional<StorePosition>& position() const;
   /// Loads the checkpoint into memory in key order, as far as it fits. Once all keys are in memory,
   /// a miss no longer reads the checkpoint. It does nothing in `kDirect` and `kMemory`.
   Status warm();
@@ -339,132 +316,45 @@ class KeyValueStore {
 
  private:
   friend class AttemptScope;
-  friend class CheckpointJob;
-  friend class OrderedIndex;
-  friend class MergingIterator;
+  friend class Evictor;
   friend class KeyIndex;
+  friend class MergingIterator;
   friend class Retention;
   friend class TimedStore;
 
-  struct Slot {
-    std::uint32_t tag = 0;
-    std::uint32_t entry = 0;  // index + 1; 0: empty
-  };
-  // A value of more than 8 bytes.
-  struct HeapValue {
-    std::uint32_t size;
-    std::uint32_t capacity;
-  };
-
-  static constexpr std::uint32_t kPageBits = 10;
-  static constexpr std::uint32_t kPageEntries = 1U << kPageBits;
-  static constexpr std::uint32_t kPagesAtOnce =
-      internal::kHugePageBytes / (kPageEntries * sizeof(Entry));
-  static constexpr std::size_t kInlineKey = 16;
-  static constexpr std::size_t kInlineValue = 8;
-  // Sizes above the inline ones.
-  static constexpr std::uint8_t kHeapKey = 255;
-  static constexpr std::uint8_t kHeap = 253;
-  static constexpr std::uint8_t kNull = 254;
-  static constexpr std::uint8_t kNone = 255;  // the key is unchanged in the commit scope
-  // Entry::flags
-  static constexpr std::uint8_t kPending = 1;
-  static constexpr std::uint8_t kReferenced = 2;
-  static constexpr std::uint8_t kLive = 4;
-  static constexpr std::uint8_t kStored = 8;    // the checkpoint may hold a value
-  static constexpr std::uint8_t kIndexed = 16;  // is in key_index_
-  // Entry::dirty: at most two generations are alive, the frozen one and the present one.
-  static constexpr std::uint8_t kClean = 0;
-  static constexpr std::uint8_t kDirtyEven = 1;
-  static constexpr std::uint8_t kDirtyOdd = 2;
-  static constexpr std::uint8_t kBusy = 3;  // a thread is copying the committed value
-
-  KeyValueStore(const StoreOptions& options, CheckpointStore* checkpoints, Executor* background,
-                const Clock& clock);
-
-  static bool keys_equal(const char* a, const char* b, std::size_t size);
-  static const HeapValue* heap_value(const Entry::Value& value);
-  static NullableBytes view(const Entry::Value& value, std::uint8_t size);
-  static ByteView heap_key(const Entry& entry);
-  static bool matches(const Entry& entry, ByteView key);
-  Entry* lookup(ByteView key, std::uint64_t hash) const;
-  Entry* entry_at(std::uint32_t index) const;
-  void touch(Entry& entry) const;
-
-  // table.cc
-  Result<Entry*> load(ByteView key, std::uint64_t hash);
-  Result<Entry*> insert_stored(ByteView key, std::uint64_t hash, NullableBytes stored);
-  Result<Entry*> insert(ByteView key, std::uint64_t hash);
   // Identifies a row in ColdRows.
   struct ColdKey {
     std::uint64_t hash = 0;
     Timestamp time = 0;
   };
+
+  KeyValueStore(const StoreOptions& options, CheckpointStore* checkpoints, Executor* background,
+                const Clock& clock);
+
+  // key_value_store.cc
+  Result<Entry*> load(ByteView key, std::uint64_t hash);
+  Result<Entry*> insert_stored(ByteView key, std::uint64_t hash, NullableBytes stored);
+  Result<Entry*> insert(ByteView key, std::uint64_t hash);
   ColdKey cold_key(ByteView key) const;
   // Whether the checkpoint may hold a row that is not resident, with this hash, from this time on.
   bool may_be_cold(ColdKey key) const;
-  void add_pages();
-  void resize_slots(std::size_t count);
-  void place(std::uint32_t tag, std::uint32_t index);
-  void unplace(std::uint32_t tag, std::uint32_t index);
-  void free_heap(Entry& entry);
   void release(std::uint32_t index);
-  void release_entry(const Entry& entry);
   void release_all();
+  void release_deleted(const std::vector<Entry*>& entries);
   void reclaim_deleted();
-  void publish_metrics();
   void compact();
+  void publish_metrics();
 
-  // eviction.cc
-  // bytes_used(), with the lists and filters that only the budget counts.
-  std::size_t resident_bytes() const;
-  // Whether the store would exceed `eighths` of one of its limits with `more` bytes.
-  bool is_above(std::size_t eighths, std::size_t more = 0) const;
-  std::size_t refuse_above() const;
-  Error no_space() const;
-  void renew_lease();
-  void limit_spill();
-  Status room_for(std::size_t bytes);
-  bool evictable(const Entry& entry) const;
-  void evict(std::size_t eighths = 7);
-  void relieve();
-
-  // entry.cc
-  void set_key(Entry& entry, ByteView key);
-  void set_value(Entry::Value& slot, std::uint8_t& size, NullableBytes value, Timestamp timestamp);
-  void free_value(Entry::Value& slot, std::uint8_t& size);
+  // commit.cc
   void join_scope(Entry* entry);
   Status put_slow(Entry* entry, NullableBytes value, Timestamp timestamp);
   void write_open(Entry* entry, NullableBytes value, Timestamp timestamp);
-  static std::size_t heap_footprint(const Entry::Value& value, std::uint8_t size);
-  static std::size_t key_footprint(const Entry& entry);
-  static std::size_t footprint(const Entry& entry);  // key and committed value
-
-  // scan.cc
-  void update_index();
-
-  // commit.cc
   NullableValue read(const Entry& entry, ReadView view) const;
   void promote_entries();
   Status promote_direct(const StorePosition& after);
   void promote_entry(Entry& entry);
   void close_scope();
-  void release_deleted(const std::vector<Entry*>& entries);
-  void renumber_pending();
-  void forget_pending();
-
-  // checkpointing.cc
-  std::uint8_t dirty_generation() const { return odd_generation_ ? kDirtyOdd : kDirtyEven; }
-  // Allows the committed value to change while a checkpoint is running.
-  void preserve_frozen(Entry& entry);
-  void mark_dirty(Entry& entry);
-  Status settle();
-  Timestamp checkpoint_time() const;
-  void abandon_checkpoint();
-  Status start_checkpoint();
-  bool checkpoint_is_current() const;
-  void finish_checkpoint();
-  void remember(Status failure);
+  void on_checkpoint(const CheckpointJob& job);
 
   // restore.cc
   Status restore_rows(std::span<const RecordView> records, const StorePosition& after);
@@ -473,39 +363,24 @@ class KeyValueStore {
   Error missing_key(const RecordView& record) const;
   Error short_value(std::size_t size) const;
 
+  // scan.cc
+  void update_index();
+
   StoreOptions options_;
-  CheckpointStore* checkpoints_;
-  Executor* background_;
-  const Clock& clock_;
+  StoreMetrics metrics_;
 
   // Held by queries, and by the store's thread while it changes what they read: the set of
   // resident keys, committed values, the index. Updates of resident keys do not take it.
   internal::FairMutex latch_;
   bool promoting_ = false;  // the values of the commit scope are committed already
 
-  // The table: open addressing with linear probing over 8-byte slots, entries in pages.
-  internal::TableArray<Slot> slots_;
-  std::size_t slot_mask_ = 0;
-  std::vector<Entry*> pages_;                             // into page_memory_
-  std::vector<internal::TableArray<Entry>> page_memory_;  // of one page, later of kPagesAtOnce
-  std::uint32_t next_index_ = 0;
-  std::vector<std::uint32_t> free_;
-  std::size_t live_entries_ = 0;
-  std::size_t slot_bytes_ = 0;
-  std::size_t heap_bytes_ = 0;
-  bool complete_ = true;            // every key is in memory
-  std::unique_ptr<ColdRows> cold_;  // the keys that may be only in the checkpoint
-  std::uint32_t clock_hand_ = 0;
+  internal::EntryTable table_;
+  bool complete_ = true;                  // every key is in memory
+  std::unique_ptr<ColdRows> cold_;        // the keys that may be only in the checkpoint
   std::optional<std::string> warm_from_;  // the next key to load; nullopt: not warming
-
-  // The store's part of the memory budget.
-  std::unique_ptr<MemoryLease> lease_;
-  std::size_t allowance_ = 0;
-  std::size_t renew_at_ = 0;
-  mutable std::uint64_t uses_ = 0;  // of a key, counted once in each commit scope
-  std::uint64_t uses_before_scope_ = 0;
+  std::size_t deletes_ = 0;               // since reclaim_deleted() last swept the table
+  std::uint64_t uses_ = 0;                // of a key, counted once in each commit scope
   std::atomic<std::uint64_t> queries_{0};
-  std::size_t spill_bytes_ = 0;
 
   // The commit scope.
   std::vector<Entry*> scope_;  // in order of first change
@@ -516,43 +391,19 @@ class KeyValueStore {
   bool changelog_begun_ = false;    // part of the scope may be in the log
   bool changelog_current_ = false;  // all of it is
   bool early_commit_ = false;
+  internal::PendingResults pending_;
 
-  std::vector<Entry*> pending_;
-  std::size_t pending_bytes_ = 0;
-  std::uint32_t change_sequence_ = 0;
-
-  // Checkpoints.
-  std::optional<StorePosition> position_;
-  std::optional<StorePosition> checkpointed_;
-  Timestamp checkpoint_time_ = kNoTimestamp;  // of the last written position
-  Timestamp promoted_at_ = kNoTimestamp;
-  bool caught_up_ = false;     // position_ was the changelog's end at promoted_at_
-  std::vector<Entry*> dirty_;  // committed, of the present generation
-  std::size_t dirty_bytes_ = 0;
-  std::size_t frozen_bytes_ = 0;
-  bool odd_generation_ = false;
-  std::shared_ptr<CheckpointJob>
-      job_;         // shared with the executor's queue, which may keep it longer
-  Status failure_;  // of a checkpoint that has not been polled
-  bool has_failed_checkpoint_ = false;  // the last one
-
-  // Scans.
   std::unique_ptr<OrderedIndex> index_;   // filled by the first scan
   std::uint64_t checkpoint_version_ = 0;  // changes when open scans must reread the checkpoint
-
-  std::size_t deletes_ = 0;  // since reclaim_deleted() last swept the table
   std::unique_ptr<RowCodec> codec_;
 
   // Timed stores only.
   Timestamp observed_time_ = kEarliestTime;  // includes the commit scope
   std::unique_ptr<Retention> retention_;
   std::unique_ptr<KeyIndex> key_index_;  // null if the windows are aligned
-  std::size_t key_index_bytes_ = 0;
-  std::unique_ptr<CheckpointStore> indexed_checkpoints_;
 
-  std::unique_ptr<SpilledCheckpoint> spilled_checkpoints_;  // null without a scratch place
-
-  StoreMetrics metrics_;
+  std::unique_ptr<Evictor> evictor_;
+  std::unique_ptr<Checkpointer> checkpointer_;  // last, because a running job reads the table
 };
 
 /// The writes of one attempt of a lane. Destroying the scope discards them.
@@ -606,93 +457,12 @@ class AttemptScope {
   std::vector<KeyValueStore::Entry*> entries_;  // of the writes, once they are reserved
 };
 
-inline void KeyValueStore::prefetch(std::uint64_t hash) const {
-  __builtin_prefetch(&slots_[(hash >> 32U) & slot_mask_]);
-}
-
-inline void KeyValueStore::prefetch_entry(std::uint64_t hash) const {
-  const auto tag = static_cast<std::uint32_t>(hash >> 32U);
-  for (std::size_t i = tag & slot_mask_;; i = (i + 1) & slot_mask_) {
-    const Slot slot = slots_[i];
-    if (slot.entry == 0) {
-      return;
-    }
-    if (slot.tag == tag) {
-      __builtin_prefetch(entry_at(slot.entry - 1), 1);
-      return;
-    }
-  }
-}
-
-inline KeyValueStore::Entry* KeyValueStore::entry_at(std::uint32_t index) const {
-  return &pages_[index >> kPageBits][index & (kPageEntries - 1)];
-}
-
-inline bool KeyValueStore::keys_equal(const char* a, const char* b, std::size_t size) {
-  if (size >= 8) {
-    return internal::load64(a) == internal::load64(b) &&
-           internal::load64(a + size - 8) == internal::load64(b + size - 8);
-  }
-  if (size >= 4) {
-    return internal::load32(a) == internal::load32(b) &&
-           internal::load32(a + size - 4) == internal::load32(b + size - 4);
-  }
-  for (std::size_t i = 0; i < size; ++i) {
-    if (a[i] != b[i]) {
-      return false;
-    }
-  }
-  return true;
-}
-
-inline ByteView KeyValueStore::heap_key(const Entry& entry) {
-  const char* bytes = nullptr;
-  std::uint32_t size = 0;
-  std::memcpy(&bytes, entry.key, sizeof(bytes));
-  std::memcpy(&size, entry.key + sizeof(bytes), sizeof(size));
-  return {bytes, size};
-}
-
-inline ByteView KeyValueStore::key(const Entry& entry) {
-  return entry.key_size == kHeapKey ? heap_key(entry) : ByteView(entry.key, entry.key_size);
-}
-
-inline bool KeyValueStore::matches(const Entry& entry, ByteView key) {
-  if (key.size() <= kInlineKey) [[likely]] {
-    return entry.key_size == key.size() && keys_equal(entry.key, key.data(), key.size());
-  }
-  return entry.key_size == kHeapKey && heap_key(entry) == key;
-}
-
-// Keeps the entry from being evicted before the next promote() or drop().
-inline void KeyValueStore::touch(Entry& entry) const {
-  if (entry.touched != scope_epoch_) {
-    entry.touched = scope_epoch_;
-    entry.flags |= kReferenced;
-    ++uses_;
-  }
-}
-
-inline KeyValueStore::Entry* KeyValueStore::lookup(ByteView key, std::uint64_t hash) const {
-  const auto tag = static_cast<std::uint32_t>(hash >> 32U);
-  for (std::size_t i = tag & slot_mask_;; i = (i + 1) & slot_mask_) {
-    const Slot slot = slots_[i];
-    if (slot.entry == 0) {
-      return nullptr;
-    }
-    if (slot.tag == tag) [[likely]] {
-      Entry* entry = entry_at(slot.entry - 1);
-      if (matches(*entry, key)) [[likely]] {
-        return entry;
-      }
-    }
-  }
-}
-
 inline KeyValueStore::Entry* KeyValueStore::find(ByteView key, std::uint64_t hash) {
-  Entry* entry = lookup(key, hash);
-  if (entry != nullptr) [[likely]] {
-    touch(*entry);
+  Entry* entry = table_.lookup(key, hash);
+  if (entry != nullptr && entry->touched != scope_epoch_) {
+    entry->touched = scope_epoch_;  // it cannot be evicted before the next promote() or drop()
+    entry->flags |= Entry::kReferenced;
+    ++uses_;
   }
   return entry;
 }
@@ -704,34 +474,12 @@ inline Result<KeyValueStore::Entry*> KeyValueStore::find_or_load(ByteView key, s
   return load(key, hash);
 }
 
-inline const KeyValueStore::HeapValue* KeyValueStore::heap_value(const Entry::Value& value) {
-  const HeapValue* heap = nullptr;
-  std::memcpy(&heap, value.bytes, sizeof(heap));
-  return heap;
-}
-
-inline NullableBytes KeyValueStore::view(const Entry::Value& value, std::uint8_t size) {
-  if (size <= kInlineValue) [[likely]] {
-    return ByteView(value.bytes, size);
-  }
-  if (size == kHeap) {
-    const HeapValue* heap = heap_value(value);
-    return ByteView(reinterpret_cast<const char*>(heap + 1), heap->size);
-  }
-  return {};
-}
-
-inline NullableBytes KeyValueStore::value(const Entry& entry) {
-  return entry.open_size == kNone ? view(entry.committed, entry.committed_size)
-                                  : view(entry.open, entry.open_size);
-}
-
 inline Timestamp KeyValueStore::timestamp(const Entry& entry) {
-  return entry.open_size == kNone ? entry.committed.timestamp : entry.open.timestamp;
+  return entry.open_size == Entry::kNone ? entry.committed.timestamp : entry.open.timestamp;
 }
 
 inline NullableBytes KeyValueStore::committed_value(const Entry& entry) {
-  return view(entry.committed, entry.committed_size);
+  return Entry::view(entry.committed, entry.committed_size);
 }
 
 inline Timestamp KeyValueStore::committed_timestamp(const Entry& entry) {
@@ -739,8 +487,8 @@ inline Timestamp KeyValueStore::committed_timestamp(const Entry& entry) {
 }
 
 inline Status KeyValueStore::put(Entry* entry, NullableBytes value, Timestamp timestamp) {
-  if (value.size() == sizeof(std::uint64_t) && entry->open_size != kHeap) [[likely]] {
-    if (entry->open_size == kNone) {
+  if (value.size() == sizeof(std::uint64_t) && entry->open_size != Entry::kHeap) [[likely]] {
+    if (entry->open_size == Entry::kNone) {
       join_scope(entry);
     }
     changelog_current_ = false;
@@ -750,20 +498,6 @@ inline Status KeyValueStore::put(Entry* entry, NullableBytes value, Timestamp ti
     return {};
   }
   return put_slow(entry, value, timestamp);
-}
-
-inline bool KeyValueStore::mark_pending(Entry* entry) {
-  if (change_sequence_ == UINT32_MAX) [[unlikely]] {
-    renumber_pending();
-  }
-  entry->last_change = ++change_sequence_;
-  if ((entry->flags & kPending) != 0) {
-    return false;
-  }
-  entry->flags |= kPending;
-  pending_.push_back(entry);
-  pending_bytes_ += sizeof(Entry) + key(*entry).size() + value(*entry).size();
-  return true;
 }
 
 }  // namespace weir::state
