@@ -1,6 +1,6 @@
 #include "operators/commit/lane_map_topic.h"
 
-#include "operators/commit/redriven_letters.h"
+#include "operators/commit/log_scan.h"
 
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/lane_map.h>

@@ -1,6 +1,6 @@
 #include "operators/commit/log_scan.h"
 
-#include <fmt/core.h>
+#include <weir/runtime/internal/partition_scanner.h>
 
 #include <algorithm>
 #include <chrono>
@@ -9,27 +9,22 @@
 namespace weir::internal {
 namespace {
 
-constexpr Duration kScanPoll = std::chrono::seconds(1);
-constexpr int kScanStallsMax = 30;
-
 Result<bool> stop_at_first(PartitionId /*partition*/, const RecordView& /*record*/) {
   return false;
 }
 
-Result<bool> visit_blocks(const std::vector<RecordBlock>& blocks, PartitionId partition, Offset end,
-                          const RecordVisitor& visit) {
-  for (const RecordBlock& block : blocks) {
-    WEIR_TRY(block.status);
-    for (const RecordView& record : block.records) {
-      if (record.offset >= end) {
-        return true;
-      }
-      if (Result<bool> more = visit(partition, record); !more.ok() || !*more) {
-        return more;
-      }
-    }
-  }
-  return true;
+// No record may be missing, and only a stall limits the time.
+Result<bool> scan_whole(Backend& log, const TopicPartition& partition, Offset from, Offset end,
+                        PartitionScanner::Isolation isolation, const RecordVisitor& visit) {
+  // By default, an abandoned transaction blocks readers for a minute.
+  const std::chrono::seconds stall(isolation == PartitionScanner::Isolation::kSettled ? 90 : 30);
+  Result<bool> more = true;
+  WEIR_TRY(PartitionScanner(log, isolation, {stall, Duration::max(), false})
+               .scan(partition, from, end, [&](const RecordView& record) {
+                 more = visit(partition.partition, record);
+                 return more.ok() && *more;
+               }));
+  return more;
 }
 
 }  // namespace
@@ -48,27 +43,18 @@ Result<std::optional<TopicDescription>> describe_if_exists(Admin& admin, const s
 Result<bool> scan_committed(Backend& log, const TopicPartition& partition, Offset from,
                             const RecordVisitor& visit) {
   WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets(partition));
-  from = std::max(from, offsets.log_start);
-  if (from >= offsets.last_stable) {
+  return scan_whole(log, partition, std::max(from, offsets.log_start), offsets.last_stable,
+                    PartitionScanner::Isolation::kCommitted, visit);
+}
+
+Status read_range(Backend& log, const TopicPartition& partition, Offset from, Offset end,
+                  const std::function<Status(const RecordView&)>& take) {
+  const auto visit = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+    WEIR_TRY(take(record));
     return true;
-  }
-  WEIR_TRY_ASSIGN(const auto source, log.make_source({.read_committed = true}));
-  WEIR_TRY(source->assign({partition}));
-  WEIR_TRY(source->seek(0, from));
-  for (int stalls = 0; source->position(0) < offsets.last_stable;) {
-    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(kScanPoll));
-    stalls = blocks.empty() ? stalls + 1 : 0;
-    if (stalls == kScanStallsMax) {
-      return Error(Errc::kTimedOut,
-                   fmt::format("{} returned no records at offset {}; check the log and retry",
-                               partition.to_string(), source->position(0).value()));
-    }
-    if (Result<bool> more = visit_blocks(blocks, partition.partition, offsets.last_stable, visit);
-        !more.ok() || !*more) {
-      return more;
-    }
-  }
-  return true;
+  };
+  return scan_whole(log, partition, from, end, PartitionScanner::Isolation::kSettled, visit)
+      .status();
 }
 
 Result<bool> scan_topic(Backend& log, const std::string& topic, const std::vector<Offset>& from,

@@ -21,7 +21,10 @@ Result<std::optional<TopicDescription>> describe_if_exists(Admin& admin, const s
 // if the visitor stopped. Errors: the log's and the visitor's; kTimedOut if the log stalls.
 Result<bool> scan_committed(Backend& log, const TopicPartition& partition, Offset from,
                             const RecordVisitor& visit);
-// The same for every partition, starting at `from[partition]`.
+// Visits the committed records of [from, end), and waits for open transactions. Errors: the same.
+Status read_range(Backend& log, const TopicPartition& partition, Offset from, Offset end,
+                  const std::function<Status(const RecordView&)>& take);
+// Like scan_committed() for every partition, starting at `from[partition]`.
 Result<bool> scan_topic(Backend& log, const std::string& topic, const std::vector<Offset>& from,
                         const RecordVisitor& visit);
 // Visits the last record of each key in each partition of a changelog, unless it is a tombstone.

@@ -11,9 +11,6 @@
 
 namespace weir::internal {
 
-// The records of [from, end), without those of aborted transactions; waits for open ones.
-Status read_range(Backend& log, const TopicPartition& partition, Offset from, Offset end,
-                  const std::function<Status(const RecordView&)>& take);
 // Every record of a topic up to its end as of now, partition by partition. Where a transaction is
 // open it ends there.
 Status read_to_end(Backend& log, const std::string& topic,

@@ -1,3 +1,4 @@
+#include "operators/commit/log_scan.h"
 #include "operators/commit/redriven_letters.h"
 #include "operators/session/dead_letter_headers.h"
 #include "operators/session/quarantine_progress.h"

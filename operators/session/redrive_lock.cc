@@ -1,5 +1,6 @@
 #include "operators/session/redrive_lock.h"
 
+#include "operators/commit/log_scan.h"
 #include "operators/commit/redriven_letters.h"
 
 #include <weir/runtime/internal/pause.h>

@@ -9,8 +9,7 @@ namespace weir::internal {
 namespace {
 
 constexpr Duration kScanPoll = std::chrono::milliseconds(50);
-constexpr Duration kScanStallMax = std::chrono::seconds(10);
-constexpr Duration kScanTimeMax = std::chrono::minutes(1);
+constexpr int kIdlePollsPerQuery = 20;
 
 // Returns false if `visit` has ended the scan.
 bool visit_block(const RecordBlock& block, Offset& next, Offset end,
@@ -34,7 +33,7 @@ Status PartitionScanner::scan(const TopicPartition& partition, Offset& next, Off
   }
   if (!source_) {
     WEIR_TRY_ASSIGN(source_,
-                    log_.make_source({.read_committed = isolation_ == Isolation::kCommitted}));
+                    log_.make_source({.read_committed = isolation_ != Isolation::kUncommitted}));
   }
   WEIR_TRY(source_->assign({partition}));
   WEIR_TRY(source_->seek(0, next));
@@ -45,33 +44,58 @@ Status PartitionScanner::scan(const TopicPartition& partition, Offset& next, Off
 Status PartitionScanner::read(const TopicPartition& partition, Offset& next, Offset end,
                               const Visit& visit) {
   const MonotonicTime start = system_clock().monotonic();
-  for (MonotonicTime progress = start; next < end;) {
-    const MonotonicTime now = system_clock().monotonic();
-    if (now - progress > kScanStallMax || now - start > kScanTimeMax) {
-      return Error(Errc::kTimedOut,
-                   fmt::format("reading {} up to offset {} has only reached offset {}; check that "
-                               "the log is available, and try again",
-                               partition.to_string(), end.value(), next.value()));
+  // Polls are counted instead of seconds, because a stopped source returns at once.
+  for (int idle_polls = 0; next < end;) {
+    if (idle_polls * kScanPoll > policy_.stall_max ||
+        system_clock().monotonic() - start > policy_.time_max) {
+      return Error(
+          Errc::kTimedOut,
+          fmt::format("reading {} up to offset {} has only reached offset {}; check that "
+                      "the log is available{}, and try again",
+                      partition.to_string(), end.value(), next.value(),
+                      isolation_ == Isolation::kSettled ? " and has no open transaction" : ""));
     }
     const Offset before = next;
     WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(kScanPoll));
     for (const RecordBlock& block : blocks) {
       if (!block.status.ok()) {
-        WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets(partition));
-        if (at.log_start <= next) {
-          return block.status;
-        }
-        next = std::min(at.log_start, end);
-        WEIR_TRY(source_->seek(0, at.log_start));
+        WEIR_TRY(skip_deleted(partition, block.status.error(), next, end));
       } else if (!visit_block(block, next, end, visit)) {
         return {};
       }
     }
-    // Compaction can leave a gap at the end. A shared log's new leader may only seem to end early.
-    if (blocks.empty() && source_->at_end(0) && !log_.is_shared()) {
-      next = end;
+    if (blocks.empty()) {
+      WEIR_TRY(check_idle(partition, idle_polls, next, end));
     }
-    progress = next > before ? system_clock().monotonic() : progress;
+    idle_polls = next > before ? 0 : idle_polls + 1;
+  }
+  return {};
+}
+
+Status PartitionScanner::skip_deleted(const TopicPartition& partition, const Error& lost,
+                                      Offset& next, Offset end) {
+  if (!policy_.skips_deleted) {
+    return Error(lost).with_context("read " + partition.to_string());
+  }
+  WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets(partition));
+  if (at.log_start <= next) {
+    return lost;
+  }
+  next = std::min(at.log_start, end);
+  return source_->seek(0, at.log_start);
+}
+
+Status PartitionScanner::check_idle(const TopicPartition& partition, int idle_polls, Offset& next,
+                                    Offset end) {
+  next = std::clamp(source_->position(0), next, end);
+  if (isolation_ == Isolation::kSettled) {
+    // A remote source hides an outage. This query fails after default.api.timeout.ms.
+    const bool is_due = (idle_polls + 1) % kIdlePollsPerQuery == 0;
+    return is_due ? log_.admin().offsets(partition).status() : Status();
+  }
+  // Compaction can leave a gap at the end. A shared log's new leader may only seem to end early.
+  if (source_->at_end(0) && !log_.is_shared()) {
+    next = end;
   }
   return {};
 }
