@@ -25,7 +25,7 @@ struct TopicIdentity {
   friend bool operator==(const TopicIdentity&, const TopicIdentity&) = default;
 };
 
-// How far a topic has been copied. The format is described in docs/reference/mirror.md.
+// How far a topic has been copied. The format is described in docs/internals/log.md.
 struct MirrorPosition {
   using Partition = internal::ReadPosition;
   // What TombstoneGuard remembers about a partition of the source.

@@ -1,3 +1,4 @@
+#include "operators/app/app_call.h"
 #include "operators/app/app_core.h"
 #include "operators/app/drain_watch.h"
 #include "operators/app/global_runner.h"
@@ -25,6 +26,8 @@
 namespace weir {
 namespace {
 
+using internal::AppCall;
+
 // Returns null if the plan has no lanes.
 std::unique_ptr<internal::LanesRuntime> lanes_runtime_of(internal::AppCore& core,
                                                          internal::StoreRegistry& registry) {
@@ -35,33 +38,6 @@ std::unique_ptr<internal::LanesRuntime> lanes_runtime_of(internal::AppCore& core
   }
   return nullptr;
 }
-
-// Marks the thread while it may run a function of one application.
-class AppCall {
- public:
-  explicit AppCall(const internal::AppCore& app) : app_(app) { innermost() = this; }
-  ~AppCall() { innermost() = outer_; }
-  AppCall(const AppCall&) = delete;
-  AppCall& operator=(const AppCall&) = delete;
-
-  static bool is_within(const internal::AppCore& app) {
-    const AppCall* call = innermost();
-    while (call != nullptr && &call->app_ != &app) {
-      call = call->outer_;
-    }
-    return call != nullptr;
-  }
-
- private:
-  static const AppCall*& innermost() {
-    thread_local const AppCall* call = nullptr;
-    return call;
-  }
-
-  const internal::AppCore& app_;
-  const AppCall* const outer_ = innermost();
-  const internal::UserCodeScope scope_;
-};
 
 }  // namespace
 
@@ -97,6 +73,8 @@ class App::Impl final : public internal::HostOwned {
   Status check_options() const;
   Status prepare_outputs() const;
   Status open();
+  Status launch();
+  bool wait_for_start(Duration deadline);
   void step(internal::Runner& runner, Duration timeout);
   void run_thread(internal::Runner& runner);
   void join();
@@ -106,6 +84,9 @@ class App::Impl final : public internal::HostOwned {
   const Pin executor_;
   // Held throughout start(), run_once() and stop(), so that they take turns.
   Mutex life_mutex_;
+  Mutex start_mutex_;
+  CondVar started_;
+  bool is_starting_ WEIR_GUARDED_BY(start_mutex_) = false;
   internal::AppCore core_;
   std::shared_ptr<internal::StoreRegistry> registry_;  // shared: query handles may outlive the App
   std::unique_ptr<internal::LanesRuntime> lanes_;      // null if the plan has no lanes
@@ -213,6 +194,25 @@ Status App::Impl::start() {
   if (core_.state() != AppState::kCreated) {
     return refuse();
   }
+  const auto set_starting = [this](bool is_starting) {
+    const MutexLock starting(start_mutex_);
+    is_starting_ = is_starting;
+    started_.notify_all();
+  };
+  set_starting(true);
+  Status launched = launch();
+  set_starting(false);
+  return launched;
+}
+
+bool App::Impl::wait_for_start(Duration deadline) {
+  const MutexLock lock(start_mutex_);
+  while (is_starting_ && started_.wait_for(start_mutex_, deadline)) {
+  }
+  return !is_starting_;
+}
+
+Status App::Impl::launch() {
   const AppCall call(core_);
   if (Status opened = open(); !opened.ok()) {
     runners_.clear();
@@ -274,6 +274,12 @@ Status App::Impl::stop(Duration deadline) {
                  fmt::format("application {} stops only after the function that called stop() has "
                              "returned; call stop() again outside it for the result",
                              core_.options().application_id));
+  }
+  if (!wait_for_start(deadline)) {
+    return Error(
+        Errc::kTimedOut,
+        fmt::format("application {} is still starting on another thread; call stop() again",
+                    core_.options().application_id));
   }
   if (core_.options().manual_stepping && core_.state() != AppState::kCreated) {
     core_.request_stop(false, until);  // or a loop of run_once() could keep the mutex

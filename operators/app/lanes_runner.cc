@@ -1,5 +1,6 @@
 #include "operators/app/lanes_runner.h"
 
+#include "operators/app/app_call.h"
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/guarantee.h"
 #include "operators/commit/state_directory.h"
@@ -142,9 +143,16 @@ Status LanesRunner::open() {
                          .families = families_,
                          .metrics = &core_.metrics_registry(),
                          .before_commit = core_.environment().before_commit};
-  WEIR_TRY_ASSIGN(processor_,
-                  open_sessions(core_.backend(), core_.environment().clock, std::move(options),
-                                lanes_handlers(lanes, dropped_), host));
+  SessionHandlers handlers = lanes_handlers(lanes, dropped_);
+  if (handlers.blocking) {
+    handlers.blocking = [this, handle = std::move(handlers.blocking)](const SessionRecord& record,
+                                                                      SessionContext& session) {
+      const AppCall call(core_);
+      return handle(record, session);
+    };
+  }
+  WEIR_TRY_ASSIGN(processor_, open_sessions(core_.backend(), core_.environment().clock,
+                                            std::move(options), std::move(handlers), host));
   opened_at_ = core_.now();
   status_.publish(group, *processor_);
   session_metrics_ = core_.metrics_registry().add(

@@ -66,6 +66,9 @@ class Children(HostCase):
                 self.assertEqual(self.host("exiting-child", role),
                                  ["running", "stop CLOSED", "close CLOSED", "child exit 7", "served", "still running"])
 
+    def test_a_child_destroys_consumers_and_a_kafka_backend_without_leaving_their_groups(self):
+        self.assertEqual(self.host("child-of-clients"), ["child exit 7", "commit ok", "commit ok"])
+
 
 class Functions(HostCase):
     def test_exit_keeps_its_code_and_handlers_and_loses_no_record(self):
@@ -110,6 +113,12 @@ class LifeCycle(HostCase):
                     "early stop ok", f"step {step}", "inner start INVALID_REQUEST", "inner step INVALID_REQUEST",
                     "inner stop REQUEST_TIMED_OUT", "stop ok", "other stop ok", "restart INVALID_REQUEST"])
                 self.assertEqual(self.host("count"), ["count 1"])  # it was committed, so nothing else is printed
+
+    def test_a_handler_of_lanes_can_stop_its_application(self):
+        self.assertEqual(self.host("stop-in-lanes"), ["inner stop REQUEST_TIMED_OUT", "stop ok"])
+
+    def test_stop_keeps_its_deadline_while_another_thread_starts_the_application(self):
+        self.assertEqual(self.host("stop-while-starting"), ["early stop REQUEST_TIMED_OUT", "stop ok"])
 
     def test_a_function_that_destroys_its_application_is_reported(self):
         self.assertEqual(self.host("destroy-in-function"), [])

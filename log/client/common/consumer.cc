@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace weir::log {
@@ -73,7 +74,13 @@ Consumer::Consumer(Backend& backend, ConsumerOptions options, const OffsetReset&
           [this](const TopicPartition& partition) { return committed(partition); })),
       next_auto_commit_(clock_.monotonic() + options_.auto_commit_interval) {}
 
-Consumer::~Consumer() = default;
+// A forked child must not leave the parent's group, and cannot join its threads.
+Consumer::~Consumer() {
+  if (!fetches_->check_attended().ok()) {
+    std::ignore = std::tuple(source_.release(), group_.release(), commits_.release(),
+                             growth_.release(), membership_.release());
+  }
+}
 
 Status Consumer::check_open() const {
   if (closed_) {

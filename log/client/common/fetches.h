@@ -3,6 +3,7 @@
 #include "log/client/common/offset_reset.h"
 
 #include <weir/log/consumer.h>
+#include <weir/runtime/internal/host_owned.h>
 
 #include <deque>
 #include <memory>
@@ -16,7 +17,7 @@ namespace weir::log {
 // The source runs ahead of the positions.
 //
 // Threading: confined to its owner. Ownership: `source` outlives it.
-class Fetches {
+class Fetches final : public weir::internal::HostOwned {
  public:
   struct Assigned {
     const TopicPartition* name = nullptr;

@@ -7,10 +7,11 @@
 #include "log/client/kafka/silence_watch.h"
 
 #include <weir/log/kafka_backend.h>
+#include <weir/runtime/internal/host_owned.h>
 
 namespace weir::log {
 
-struct KafkaBackend::State {
+struct KafkaBackend::State : weir::internal::HostOwned {
   State(std::shared_ptr<kafka::ClientContext> shared, std::unique_ptr<kafka::Client> uncommitted,
         std::unique_ptr<kafka::Client> committed)
       : context(std::move(shared)),
@@ -57,7 +58,9 @@ KafkaBackend::KafkaBackend(std::unique_ptr<State> state) : state_(std::move(stat
 
 // A client that ~GroupMember abandoned outlives the backend and keeps refreshing its token.
 KafkaBackend::~KafkaBackend() {
-  state_->context->tokens().close();
+  if (state_->check_attended().ok()) {
+    state_->context->tokens().close();
+  }
 }
 
 Admin& KafkaBackend::admin() {

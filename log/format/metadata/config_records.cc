@@ -5,8 +5,8 @@
 namespace weir::log {
 namespace {
 
-const std::string kSegmentBytes = "segment.bytes";
-const std::string kInternalSegmentBytes = "internal.segment.bytes";
+constexpr const char* kSegmentBytes = "segment.bytes";
+constexpr const char* kInternalSegmentBytes = "internal.segment.bytes";
 
 bool is_below_kafkas_minimum(const std::string& segment_bytes) {
   constexpr std::int64_t kMinimum = 1 << 20;  // of segment.bytes in LogConfig of Kafka 4
@@ -41,7 +41,7 @@ std::vector<MetadataRecord> config_records(const std::string& topic, const Topic
   return records;
 }
 
-const std::string& setting_of_config(const std::string& record_name) {
+std::string setting_of_config(const std::string& record_name) {
   return record_name == kInternalSegmentBytes ? kSegmentBytes : record_name;
 }
 

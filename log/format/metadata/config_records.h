@@ -22,6 +22,6 @@ std::vector<MetadataRecord> config_records(const std::string& topic, const Topic
                                            const std::optional<std::string>& value);
 
 // The setting that a CONFIG record of a topic is about.
-const std::string& setting_of_config(const std::string& record_name);
+std::string setting_of_config(const std::string& record_name);
 
 }  // namespace weir::log

@@ -196,7 +196,7 @@ Status MetadataImage::take(const ConfigMetadataRecord& config) {
   const auto found = topics_.find(config.resource_name);
   TopicConfig& target =
       found != topics_.end() ? found->second.config : early_configs_[config.resource_name];
-  const std::string& setting = setting_of_config(config.name);
+  const std::string setting = setting_of_config(config.name);
   if (config.value) {
     target[setting] = *config.value;
   } else {

@@ -54,20 +54,6 @@ Outcome outcome_of(const Status& status) {
   return {storage_code(status.error()), status.error().message()};
 }
 
-std::int16_t coordinator_code(const Error& failure) {
-  switch (failure.code()) {
-    case Errc::kUnknownTopic:
-    case Errc::kFenced:
-    case Errc::kInvalidProducerEpoch:
-    case Errc::kInvalidTxnState:
-      return storage_code(failure);
-    case Errc::kRecordTooLarge:
-      return error::kInvalidCommitOffsetSize;
-    default:
-      return error::kCoordinatorNotAvailable;
-  }
-}
-
 std::int16_t check_leader_epoch(std::int32_t known, LeaderEpoch current) {
   if (known < 0 || known == current.value()) {
     return error::kNone;

@@ -39,8 +39,6 @@ inline Outcome catching_up() {
 // write duplicates.
 std::int16_t storage_code(const Error& failure);
 Outcome outcome_of(const Status& status);
-// For a coordinator that failed to read or write its topic.
-std::int16_t coordinator_code(const Error& failure);
 // Compares the leader epoch that a client knows with the partition's. -1 passes.
 std::int16_t check_leader_epoch(std::int32_t known, LeaderEpoch current);
 

@@ -2,6 +2,7 @@
 // Its pipeline counts topic `in`, and prints each value.
 //
 //   host_program DATA SCENARIO [VARIANT]
+#include <weir/log/kafka_backend.h>
 #include <weir/runtime/allocator.h>
 #include <weir/runtime/http_endpoint.h>
 #include <weir/weir.h>
@@ -22,13 +23,40 @@
 #include <unistd.h>
 
 namespace weir::host_program {
+
+// Its serde runs g_prepare during App::start().
+struct Prepared {};
+std::function<void()> g_prepare;
+
+}  // namespace weir::host_program
+
+template <>
+struct weir::Serde<weir::host_program::Prepared> {
+  using Prepared = host_program::Prepared;
+  static constexpr std::string_view kName = "prepared";
+  static void write(const Prepared& /*value*/, std::string& /*out*/) {}
+  static Result<Prepared> read(ByteView /*bytes*/) { return Prepared(); }
+  static Status write(const Prepared& /*value*/, std::string& /*out*/, SerdeContext& /*context*/) {
+    return {};
+  }
+  static Result<Prepared> read(ByteView bytes, SerdeContext& /*context*/) { return read(bytes); }
+  static Status prepare_output(SerdeContext& /*context*/) {
+    host_program::g_prepare();
+    return {};
+  }
+};
+
+namespace weir::host_program {
 namespace {
 
 constexpr Topic<std::string, std::string> kIn{"in"};
 constexpr KvStore<std::string, std::int64_t> kCounts{"counts"};
+constexpr Lanes<std::string, std::string> kLanes{"lanes"};
 constexpr std::chrono::minutes kPatience(1);
 constexpr std::chrono::milliseconds kStep(10);
 constexpr int kExitCode = 7;
+// No other test listens on this loopback address, so a port that is released here stays free.
+constexpr const char* kOwnHost = "127.77.0.1:0";
 
 std::string g_data;
 std::atomic<int> g_mallopts{0};
@@ -148,7 +176,7 @@ Status open_all(const std::string& listen = "") {
   WEIR_TRY(open_log(listen));
   WEIR_TRY(start_app());
   WEIR_TRY(open_sessions());
-  WEIR_TRY_ASSIGN(const auto address, HttpEndpointOptions::parse("127.0.0.1:0"));
+  WEIR_TRY_ASSIGN(const auto address, HttpEndpointOptions::parse(kOwnHost));
   WEIR_TRY_ASSIGN(g_http, HttpEndpoint::open(address, {}));
   return process("running");
 }
@@ -208,7 +236,7 @@ Status two_applications(const std::string& /*variant*/) {
 
 // The child lives until its standard input is closed.
 Status outlived_by_child(const std::string& variant) {
-  WEIR_TRY(open_all("127.0.0.1:0"));
+  WEIR_TRY(open_all(kOwnHost));
   const std::string addresses = g_log->addresses().at(0) + " " + g_http->address();
   // _Fork() runs no handlers, like posix_spawn() before its exec.
   if ((variant == "killed" ? ::fork() : ::_Fork()) == 0) {
@@ -241,6 +269,36 @@ Status exiting_child(const std::string& variant) {
   report_child(child);
   say(std::filesystem::exists(g_data + "/wal/socket") ? "served" : "not served");
   return process("still running");
+}
+
+Result<std::unique_ptr<log::Consumer>> read_first(Backend& log, const std::string& group) {
+  WEIR_TRY_ASSIGN(auto consumer,
+                  log::Consumer::open(log, {.group_id = group, .auto_offset_reset = "earliest"}));
+  WEIR_TRY(consumer->subscribe(kIn));
+  for (std::size_t count = 0; count == 0;) {
+    WEIR_TRY_ASSIGN(const log::ConsumerRecords polled, consumer->poll(kStep));
+    count = polled.count();
+  }
+  return consumer;
+}
+
+Status child_of_clients(const std::string& /*variant*/) {
+  WEIR_TRY(open_log("127.0.0.1:0"));
+  WEIR_TRY(send("first"));
+  WEIR_TRY_ASSIGN(auto remote, log::KafkaBackend::open(g_log->addresses().at(0)));
+  WEIR_TRY_ASSIGN(auto embedded_consumer, read_first(*g_log, "embedded"));
+  WEIR_TRY_ASSIGN(auto remote_consumer, read_first(*remote, "remote"));
+  const pid_t child = ::fork();
+  if (child == 0) {
+    embedded_consumer.reset();
+    remote_consumer.reset();
+    remote.reset();
+    call_exit();
+  }
+  report_child(child);
+  say("commit", embedded_consumer->commit());
+  say("commit", remote_consumer->commit());
+  return {};
 }
 
 Status exit_in(const std::string& place) {
@@ -339,6 +397,39 @@ Status misplaced_calls(const std::string& stepping) {
   return {};
 }
 
+Status stop_in_lanes(const std::string& /*variant*/) {
+  static std::promise<void> acted;
+  WEIR_TRY(open_log());
+  StreamBuilder builder;
+  builder.from(kIn).in_lanes(kLanes, [](const Record<std::string, std::string>&, auto&) {
+    say("inner stop", g_app->stop(Duration::max()));
+    acted.set_value();
+    return Outcome::ok();
+  });
+  make_app(options_of("host"), std::move(builder).build());
+  WEIR_TRY(g_app->start());
+  WEIR_TRY(send("act"));
+  acted.get_future().wait();
+  say("stop", g_app->stop(kPatience));
+  return {};
+}
+
+Status stop_while_starting(const std::string& /*variant*/) {
+  WEIR_TRY(open_log());
+  WEIR_TRY(g_log->admin().create_topic({.name = "out", .partitions = 1}).status());
+  g_prepare = [is_first = true]() mutable {
+    if (std::exchange(is_first, false)) {
+      say("early stop", std::async(std::launch::async, [] { return g_app->stop(kStep); }).get());
+    }
+  };
+  StreamBuilder builder;
+  builder.from(Topic<std::string, Prepared>{"in"}).to(Topic<std::string, Prepared>{"out"});
+  make_app(options_of("host"), std::move(builder).build());
+  WEIR_TRY(g_app->start());
+  say("stop", g_app->stop(kPatience));
+  return {};
+}
+
 Status destroy_in_function(const std::string& /*variant*/) {
   static std::promise<void> acted;
   g_action = [] {
@@ -410,6 +501,9 @@ Status run(const std::string& data, const std::string& scenario, const std::stri
       {"two-applications", two_applications},
       {"outlived-by-child", outlived_by_child},
       {"exiting-child", exiting_child},
+      {"child-of-clients", child_of_clients},
+      {"stop-in-lanes", stop_in_lanes},
+      {"stop-while-starting", stop_while_starting},
       {"exit-in", exit_in},
       {"throw-in", throw_in},
       {"without-descriptors", without_descriptors},

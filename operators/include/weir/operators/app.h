@@ -140,7 +140,7 @@ std::span<const Property<AppOptions>> app_properties();
 /// Returns the error policies that the settings select.
 ErrorPolicies error_policies_of(const AppOptions& options);
 
-/// The ports on which an application runs. All of them must outlive it.
+/// The ports on which an application runs. Those that you implement must outlive it.
 struct Environment {
   Clock& clock;        ///< The source of wall-clock and monotonic time.
   FileSystem& files;   ///< The file system of the state directory.
@@ -189,8 +189,8 @@ class DrainWatch {
 /// `error()` then names the topic, partition and offset. Nothing of the failed commit interval is
 /// committed, and the process keeps running.
 ///
-/// Threading: call `start()`, `run_once()` and `stop()` from one thread at a time. All other
-/// functions are thread-safe.
+/// Threading: call `start()` and `run_once()` from one thread at a time. All other functions are
+/// thread-safe. `docs/reference/embedding.md` covers calls from the topology's own functions.
 class App {
  public:
   /// Creates an application without starting it. The backend must outlive it.
