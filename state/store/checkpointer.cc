@@ -2,8 +2,8 @@
 
 #include "state/spill/spilled_checkpoint.h"
 #include "state/store/entries.h"
-#include "state/timed/indexed_checkpoint.h"
-#include "state/timed/key_index.h"
+#include "state/store/indexed_checkpoint.h"
+#include "state/store/key_index.h"
 
 #include <weir/runtime/logger.h>
 

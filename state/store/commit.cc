@@ -1,11 +1,11 @@
 #include "state/store/checkpointer.h"
 #include "state/store/entries.h"
 #include "state/store/evictor.h"
+#include "state/store/key_index.h"
 #include "state/store/large_values.h"
 #include "state/store/ordered_index.h"
+#include "state/store/retention.h"
 #include "state/store/row_codec.h"
-#include "state/timed/key_index.h"
-#include "state/timed/retention.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>

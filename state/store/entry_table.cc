@@ -13,6 +13,14 @@ constexpr std::size_t kSlotsMin = 64;
 
 }  // namespace
 
+void EntryTable::for_each(const std::function<void(Entry*)>& visit) const {
+  for (std::size_t i = 0; i <= slot_mask_; ++i) {
+    if (slots_[i].entry != 0) {
+      visit(at(slots_[i].entry - 1));
+    }
+  }
+}
+
 std::uint32_t EntryTable::index_of(const Entry& entry) const {
   std::size_t slot = entry.tag & slot_mask_;
   while (at(slots_[slot].entry - 1) != &entry) {

@@ -2,10 +2,10 @@
 #include "state/store/checkpointer.h"
 #include "state/store/cold_rows.h"
 #include "state/store/evictor.h"
+#include "state/store/key_index.h"
 #include "state/store/ordered_index.h"
+#include "state/store/retention.h"
 #include "state/store/row_codec.h"
-#include "state/timed/key_index.h"
-#include "state/timed/retention.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/logger.h>

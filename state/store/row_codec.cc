@@ -1,6 +1,6 @@
 #include "state/store/row_codec.h"
 
-#include "state/timed/version_flags.h"
+#include "state/store/version_flags.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/headers_value.h>

@@ -143,11 +143,7 @@ class MergingIterator final : public StoreIterator {
 void KeyValueStore::update_index() {
   if (!index_->active()) {
     index_->activate();
-    for (std::uint32_t index = 0; index < table_.end_index(); ++index) {
-      if (Entry* entry = table_.at(index); (entry->flags & Entry::kLive) != 0) {
-        index_->add(entry);
-      }
-    }
+    table_.for_each([this](Entry* entry) { index_->add(entry); });
   }
   index_->settle();
 }

@@ -1,5 +1,5 @@
-#include "state/timed/key_index.h"
-#include "state/timed/retention.h"
+#include "state/store/key_index.h"
+#include "state/store/retention.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/state/row_key.h>

@@ -1,5 +1,5 @@
-#include "state/timed/retention.h"
-#include "state/timed/version_flags.h"
+#include "state/store/retention.h"
+#include "state/store/version_flags.h"
 
 #include <weir/state/row_key.h>
 #include <weir/state/versioned_store.h>

@@ -37,6 +37,8 @@ class EntryTable {
   Entry* at(std::uint32_t index) const {
     return &pages_[index >> kPageBits][index & (kPageEntries - 1)];
   }
+  // Reads no entry, so the store's thread may change them meanwhile.
+  void for_each(const std::function<void(Entry*)>& visit) const;
   std::uint32_t index_of(const Entry& entry) const;
 
   void prefetch(std::uint64_t hash) const {

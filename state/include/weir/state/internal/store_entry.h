@@ -14,7 +14,7 @@
 /// @cond INTERNAL
 namespace weir::state::internal {
 
-// One cache line. Short keys and values are stored in it, and long ones on the heap.
+// One cache line; long keys and values are on the heap. Threading: see KeyValueStore, CheckpointJob.
 struct alignas(64) StoreEntry {
   // `bytes` holds the value or a pointer to a HeapValue.
   struct Value {

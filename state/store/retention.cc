@@ -1,8 +1,8 @@
-#include "state/timed/retention.h"
+#include "state/store/retention.h"
 
 #include "state/store/checkpointer.h"
 #include "state/store/evictor.h"
-#include "state/timed/version_flags.h"
+#include "state/store/version_flags.h"
 
 #include <weir/state/row_key.h>
 #include <weir/state/timed_store.h>

@@ -1,4 +1,4 @@
-#include "state/timed/indexed_checkpoint.h"
+#include "state/store/indexed_checkpoint.h"
 
 #include <weir/runtime/endian.h>
 

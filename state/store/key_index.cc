@@ -1,7 +1,7 @@
-#include "state/timed/key_index.h"
+#include "state/store/key_index.h"
 
 #include "state/store/checkpointer.h"
-#include "state/timed/indexed_checkpoint.h"
+#include "state/store/indexed_checkpoint.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/row_key.h>
