@@ -301,7 +301,8 @@ Status App::Impl::finish(MonotonicTime until, Duration deadline) {
     for (const std::unique_ptr<internal::Runner>& runner : runners_) {
       runner->wake();
     }
-    if (!core_.wait_stopped(deadline)) {
+    if (!core_.wait_stopped(
+            std::clamp<Duration>(until - core_.now(), Duration::zero(), deadline))) {
       core_.request_stop(true, core_.now());
       return Error(
           Errc::kTimedOut,

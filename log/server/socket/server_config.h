@@ -14,7 +14,7 @@
 
 namespace weir::log {
 
-// docs/reference/server.md states what happens at each limit.
+// docs/reference/limits.md states what happens at each limit.
 struct ConnectionLimits {
   std::size_t connections_max = 0;
   std::size_t request_bytes_max = 0;

@@ -37,15 +37,15 @@ class Executor {
 /// finishes the posted tasks, drops timers that are not due, and joins the threads.
 std::unique_ptr<Executor> make_asio_executor(int threads);
 
-/// Keeps the handler of watch_termination_signals() installed. Its destructor restores the previous
-/// signal disposition.
+/// Keeps the handler of watch_termination_signals() installed. The destructor of the last one
+/// restores the previous signal disposition.
 class SignalWatch {
  public:
   virtual ~SignalWatch() = default;
 };
 
 /// Calls `handler` on a private thread with the number of each `SIGINT` or `SIGTERM` that arrives
-/// while the result lives. Only one watch may exist at a time.
+/// while the result lives. A signal reaches every watch.
 std::unique_ptr<SignalWatch> watch_termination_signals(std::function<void(int)> handler);
 
 }  // namespace weir
