@@ -1,4 +1,5 @@
 #include "state/schemas/avro_format.h"
+#include "state/schemas/column_watch.h"
 #include "state/schemas/connect_value.h"
 
 #include <weir/runtime/json_text.h>
@@ -95,6 +96,19 @@ Status check_available(const JsonTree& row, const JsonShape* shape) {
   return {};
 }
 
+std::vector<ConnectDecoder::Document> exact_documents(const JsonTree& row,
+                                                      const state::ConnectType& type) {
+  std::vector<ConnectDecoder::Document> documents;
+  for (const auto& [name, member] : type.members) {
+    const JsonTree* const value =
+        member->encoding == state::ConnectType::Encoding::kExactJsonText ? row.find(name) : nullptr;
+    if (value != nullptr && value->kind == JsonTree::Kind::kString) {
+      documents.push_back({name, value->text});
+    }
+  }
+  return documents;
+}
+
 // A key type without one of the columns would merge different rows.
 Status select_key(JsonTree& key, const state::ConnectType*& type, const JsonShape& shape) {
   if (key.kind != JsonTree::Kind::kObject) {
@@ -133,13 +147,11 @@ class ConnectDecoder::Impl {
         return Error(Errc::kCorrupt,
                      "its schema is not Avro; use Connect's JsonConverter or an Avro converter");
       }
-      using Names = state::ConnectSchema::Names;
       WEIR_TRY_ASSIGN(const std::vector<JsonTree> texts,
                       avro_texts(writer->registered, *registry_));
-      known = avro_
-                  .try_emplace(writer, state::avro_schema_of(*writer->parsed).root(), texts,
-                               content_ == ConnectContent::kUnits ? Names::kOfUnits : Names::kAll)
-                  .first;
+      known =
+          avro_.try_emplace(writer, state::avro_schema_of(*writer->parsed).root(), texts, names())
+              .first;
     }
     return &known->second;
   }
@@ -152,24 +164,39 @@ class ConnectDecoder::Impl {
       if (!has_row) {
         return Row{.is_deleted = true};
       }
-      value = {take_member(value.json, "after"),
-               value.type != nullptr ? value.type->member("after") : nullptr};
+      const state::ConnectType* const after =
+          value.type != nullptr ? value.type->member("after") : nullptr;
+      columns_.observe(after, value.json);
+      value = {take_member(value.json, "after"), after};
       WEIR_TRY(check_available(value.json, shape_));
     } else if (shape_ != nullptr) {
       WEIR_TRY(select_key(value.json, value.type, *shape_));
     }
-    warn_of_default(value.type);
-    WEIR_TRY(state::convert_connect_value(value.json, value.type, shape_,
-                                          {.is_avro = writer != nullptr}));
+    warn_of_default(value.type, &value.json);
+    Row row;
+    if (value.type != nullptr) {
+      row = {.has_schema = true, .fields = value.type->fields};
+      if (shape_ == nullptr) {
+        row.documents = exact_documents(value.json, *value.type);
+      }
+    }
+    WEIR_TRY(state::convert_connect_value(
+        value.json, value.type, shape_,
+        {.is_avro = writer != nullptr, .keeps_documents = shape_ == nullptr}));
     if (content_ == ConnectContent::kChangeEvent) {
       WEIR_TRY(check_available(value.json, shape_));  // in arrays of decimals
     }
     out += value.json.dump();
-    return value.type != nullptr ? Row{.has_schema = true, .fields = value.type->fields} : Row{};
+    return row;
   }
 
-  void warn_of_default(const state::ConnectType* row) {
-    if (row != nullptr && !row->defaulted_member.empty() && !std::exchange(has_warned_, true)) {
+  // A NULL in that column shows that the converter keeps them.
+  void warn_of_default(const state::ConnectType* row, const JsonTree* values = nullptr) {
+    if (row == nullptr || row->defaulted_member.empty() || std::exchange(has_warned_, true)) {
+      return;
+    }
+    const JsonTree* const value = values != nullptr ? values->find(row->defaulted_member) : nullptr;
+    if (value == nullptr || value->kind != JsonTree::Kind::kNull) {
       WEIR_WARN(
           "the optional column {} has a default, which Kafka Connect writes in place of NULL "
           "unless the JsonConverter has replace.null.with.default=false, or the AvroConverter "
@@ -184,6 +211,7 @@ class ConnectDecoder::Impl {
       avro_.clear();
       embedded_.clear();
       last_ = nullptr;
+      columns_ = {};
     }
   }
 
@@ -192,6 +220,14 @@ class ConnectDecoder::Impl {
     JsonTree json;
     const state::ConnectType* type = nullptr;
   };
+
+  state::ConnectSchema::Names names() const {
+    using Names = state::ConnectSchema::Names;
+    if (content_ == ConnectContent::kRow) {
+      return Names::kOfKeys;
+    }
+    return content_ == ConnectContent::kUnits ? Names::kOfUnits : Names::kAll;
+  }
 
   Result<Typed> parse_avro(std::string_view json,
                            const std::shared_ptr<const WriterSchema>& writer) {
@@ -218,7 +254,8 @@ class ConnectDecoder::Impl {
       return Typed{take_member(value, "payload")};
     }
     last_ =
-        &*embedded_.try_emplace(R"({"schema":)" + schema.dump() + R"(,"payload":)", schema).first;
+        &*embedded_.try_emplace(R"({"schema":)" + schema.dump() + R"(,"payload":)", schema, names())
+              .first;
     return Typed{take_member(value, "payload"), &last_->second.root()};
   }
 
@@ -229,6 +266,7 @@ class ConnectDecoder::Impl {
   // By the text that precedes the payload.
   std::map<std::string, state::ConnectSchema> embedded_;
   const std::pair<const std::string, state::ConnectSchema>* last_ = nullptr;
+  state::ColumnWatch columns_;
   bool has_warned_ = false;
 };
 
@@ -256,6 +294,16 @@ Result<ConnectDecoder::Row> ConnectDecoder::read(std::string_view json,
 
 void ConnectDecoder::trim_cache() {
   impl_->trim_cache();
+}
+
+std::string_view special_number(std::string_view text) {
+  if (text == "NaN" || text == "NAN") {
+    return "NaN";
+  }
+  if (text == "Infinity" || text == "POSITIVE_INFINITY") {
+    return "Infinity";
+  }
+  return text == "-Infinity" || text == "NEGATIVE_INFINITY" ? "-Infinity" : "";
 }
 
 Result<bool> read_change_field(ByteView bytes, SerdeContext* context, ConnectContent content,

@@ -18,6 +18,11 @@ struct ConnectName {
   Encoding encoding = Encoding::kPlain;
   std::int64_t ticks_per_second = 0;
 
+  bool has_unit() const {
+    return type == Type::kString ? encoding == Encoding::kDuration
+                                 : type != Type::kJson && type != Type::kUuid;
+  }
+
   // The primitive types of Connect and of Avro, and the names that refine them.
   static const ConnectName* find(std::string_view wanted) {
     constexpr std::int64_t kMilli = 1'000;
@@ -43,6 +48,10 @@ struct ConnectName {
         {"org.apache.kafka.connect.data.Decimal", Type::kDecimal, Encoding::kDecimal},
         {"io.debezium.data.VariableScaleDecimal", Type::kDecimal, Encoding::kVariableDecimal},
         {"io.debezium.data.Json", Type::kJson, Encoding::kJsonText},
+        {"weir.Decimal", Type::kDecimal},
+        {"weir.Json", Type::kJson, Encoding::kExactJsonText},
+        {"io.debezium.data.Bits", Type::kString, Encoding::kBits},
+        {"io.debezium.time.Interval", Type::kString, Encoding::kPlain, kMicro},
         {"io.debezium.data.Uuid", Type::kUuid},
         {"io.debezium.time.Date", Type::kDate, Encoding::kTicks},
         {"io.debezium.time.Time", Type::kTime, Encoding::kTicks, kMilli},
@@ -62,6 +71,15 @@ struct ConnectName {
   }
 };
 
+// 0 unless the length is fixed. Debezium omits leading zeros, so other bit strings stay bytes.
+std::int32_t bit_count(const JsonTree* parameters) {
+  constexpr std::int64_t kBitsMax = 83'886'080;  // PostgreSQL's
+  const JsonTree* const length = parameters != nullptr ? parameters->find("length") : nullptr;
+  const std::int64_t bits =
+      length != nullptr ? avro::detail::parse_integer(length->text).value_or(0) : 0;
+  return bits > 0 && bits <= kBitsMax ? static_cast<std::int32_t>(bits) : 0;
+}
+
 void apply_connect_name(std::string_view name, const JsonTree* parameters, ConnectType& type) {
   const ConnectName* const known = ConnectName::find(name);
   if (known == nullptr) {
@@ -70,7 +88,10 @@ void apply_connect_name(std::string_view name, const JsonTree* parameters, Conne
   type.type = known->type;
   type.encoding = known->encoding;
   type.ticks_per_second = known->ticks_per_second;
-  if (type.encoding == ConnectType::Encoding::kDuration) {
+  if (type.encoding == ConnectType::Encoding::kBits) {
+    type.precision = bit_count(parameters);
+  }
+  if (type.type == SchemaField::Type::kString && type.ticks_per_second > 0) {
     type.scale = std::ssize(std::to_string(type.ticks_per_second)) - 1;
   }
   if (type.encoding == ConnectType::Encoding::kDecimal) {
@@ -99,8 +120,9 @@ SchemaField::Type converted_avro_type(avro::Logical logical) {
 
 void add_connect_member(ConnectType& record, std::string_view name, const ConnectType* type,
                         bool is_nullable, const JsonTree* default_value) {
-  if (is_nullable && default_value != nullptr && default_value->kind != JsonTree::Kind::kNull) {
-    record.defaulted_member = name;
+  if (default_value != nullptr && default_value->kind != JsonTree::Kind::kNull) {
+    record.members_with_default.emplace_back(name);
+    record.defaulted_member = is_nullable ? name : record.defaulted_member;
   }
   record.members.push_back({std::string(name), type});
   record.fields.push_back({.name = std::string(name),
@@ -123,7 +145,9 @@ const ConnectType* ConnectType::member(std::string_view name) const {
   return found == members.end() ? nullptr : found->type;
 }
 
-ConnectSchema::ConnectSchema(const JsonTree& embedded) : root_(add_embedded(&embedded)) {}
+ConnectSchema::ConnectSchema(const JsonTree& embedded, Names names) : names_(names) {
+  root_ = add_embedded(&embedded);
+}
 
 ConnectSchema::ConnectSchema(const avro::Node& root, std::span<const JsonTree> texts, Names names)
     : names_(names) {
@@ -150,6 +174,15 @@ void ConnectSchema::find_records(const JsonTree& json, std::string_view space) {
   }
 }
 
+bool ConnectSchema::applies(std::string_view name, const JsonTree* parameters) const {
+  const ConnectName* const known =
+      name.find('.') != std::string_view::npos ? ConnectName::find(name) : nullptr;
+  if (known != nullptr && known->encoding == ConnectType::Encoding::kBits) {
+    return names_ == Names::kAll && bit_count(parameters) > 0;
+  }
+  return known != nullptr && (names_ != Names::kOfUnits || known->has_unit());
+}
+
 const ConnectType* ConnectSchema::add_embedded(const JsonTree* json) {
   if (json == nullptr) {
     return nullptr;
@@ -160,7 +193,7 @@ const ConnectType* ConnectSchema::add_embedded(const JsonTree* json) {
     type.encoding = ConnectType::Encoding::kBase64;
   }
   if (const std::string_view name = json->string_at("name");
-      name.find('.') != std::string_view::npos) {
+      applies(name, json->find("parameters"))) {
     apply_connect_name(name, json->find("parameters"), type);
   }
   for (const JsonTree& field : member_or_null(*json, "fields").children) {
@@ -210,10 +243,7 @@ const ConnectType* ConnectSchema::add_avro(const avro::Node& node, const JsonTre
   }
   apply_connect_name(avro::type_name(node.type), nullptr, type);
   const std::string_view name = json.string_at("connect.name");
-  if (const ConnectName* const known =
-          name.find('.') != std::string_view::npos ? ConnectName::find(name) : nullptr;
-      known != nullptr && (names_ == Names::kAll || (known->type != SchemaField::Type::kJson &&
-                                                     known->type != SchemaField::Type::kUuid))) {
+  if (applies(name, json.find("connect.parameters"))) {
     has_names_ = true;
     apply_connect_name(name, json.find("connect.parameters"), type);
   }
@@ -225,7 +255,7 @@ const ConnectType* ConnectSchema::add_avro(const avro::Node& node, const JsonTre
         std::ranges::count(of_field.branches, avro::Type::kNull, &avro::Node::type) > 0,
         fields[i].find("default"));
   }
-  if (names_ != Names::kAll && name.empty()) {
+  if (names_ == Names::kOfUnits && name.empty()) {
     type.defaulted_member.clear();  // Connect did not write this record
   }
   if (node.element != nullptr) {

@@ -23,8 +23,10 @@ struct ConnectType {
     kDecimal,          // the bytes of the unscaled number
     kVariableDecimal,  // an object with the scale and those bytes
     kBase64,
-    kJsonText,  // a document in a string
-    kUtcText,   // ISO 8601 with a Z, for a type without a time zone
+    kBits,           // the bytes of a bit string of `precision` bits, least significant first
+    kJsonText,       // a document in a string
+    kExactJsonText,  // the same; a destination gets its text, and tells the document null from NULL
+    kUtcText,        // ISO 8601 with a Z, for a type without a time zone
   };
   struct Member {
     std::string name;
@@ -45,15 +47,17 @@ struct ConnectType {
   const ConnectType* element = nullptr;  // of an array or a map
   // An optional member whose default a converter may have written in place of NULL, or empty.
   std::string defaulted_member = {};
+  std::vector<std::string> members_with_default = {};  // optional or not
 };
 
 // The types of one schema. Avro records can form cycles. Threading: immutable.
 class ConnectSchema {
  public:
-  enum class Names : std::uint8_t { kAll, kOfUnits };
+  // A key keeps the bytes of a bit string, because its form identifies stored rows.
+  enum class Names : std::uint8_t { kAll, kOfKeys, kOfUnits };
 
   // From the member "schema" that Connect's JsonConverter writes.
-  explicit ConnectSchema(const avro::detail::JsonTree& embedded);
+  ConnectSchema(const avro::detail::JsonTree& embedded, Names names);
   // From the attributes "connect.name" and "connect.parameters". `texts` are those of the schema
   // and then of all that it references.
   ConnectSchema(const avro::Node& root, std::span<const avro::detail::JsonTree> texts, Names names);
@@ -66,6 +70,7 @@ class ConnectSchema {
   bool has_names() const { return has_names_; }
 
  private:
+  bool applies(std::string_view name, const avro::detail::JsonTree* parameters) const;
   const ConnectType* add_embedded(const avro::detail::JsonTree* json);
   const ConnectType* add_avro(const avro::Node& node, const avro::detail::JsonTree& json);
   const ConnectType* add_avro_union(const avro::Node& node, const avro::detail::JsonTree& json);

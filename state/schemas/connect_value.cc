@@ -6,6 +6,7 @@
 #include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
+#include <weir/state/schemas/connect_decoder.h>
 
 #include <fmt/core.h>
 
@@ -58,10 +59,11 @@ std::optional<std::string> infinity_text(const ConnectType& type, std::int64_t t
     return is_date ? ticks == day || ticks == snapshot_day
                    : ticks == time || (type.ticks_per_second == 1000 && ticks == time / 1000);
   };
-  if (is(-2'147'472'692, -622'191'234, 9'223'372'036'825'200'000)) {
+  if (is(-2'147'472'692, -622'191'234, 9'223'372'036'825'200'000) ||
+      ticks == (is_date ? 2'146'033'979 : INT64_MAX)) {
     return "infinity";
   }
-  if (is(-2'147'472'691, -625'821'272, -9'223'372'036'832'400'000)) {
+  if (is(-2'147'472'691, -625'821'272, -9'223'372'036'832'400'000) || ticks == INT64_MIN) {
     return "-infinity";
   }
   return std::nullopt;
@@ -144,6 +146,33 @@ Status convert_ticks(JsonTree& value, const ConnectType& type) {
   return {};
 }
 
+// No database has a year of seven digits beyond PostgreSQL's last date, so Debezium uses them.
+void convert_utc_text(JsonTree& value) {
+  constexpr std::int64_t kYearMax = 5'874'897;
+  std::erase(value.text, 'Z');
+  const std::string_view text = value.text;
+  if ((text.starts_with('+') || text.starts_with('-')) &&
+      avro::detail::parse_integer(text.substr(1, text.find('-', 1) - 1)) > kYearMax) {
+    value.text = text.starts_with('+') ? "infinity" : "-infinity";
+  }
+}
+
+Status convert_bits(JsonTree& value, const ConnectType& type, ConnectConversion how) {
+  const std::optional<std::string> bytes = connect_bytes(value, how);
+  if (!bytes) {
+    return connect_misfit(value, "is not the bytes of a bit string");
+  }
+  std::string digits;
+  for (std::size_t bit = bytes->size() * 8; bit-- > 0;) {
+    digits += ((static_cast<unsigned char>((*bytes)[bit / 8]) >> (bit % 8)) & 1U) != 0 ? '1' : '0';
+  }
+  const auto length = static_cast<std::size_t>(type.precision);
+  digits.insert(0, length - std::min(length, digits.size()), '0');
+  digits.erase(0, digits.size() - length);
+  set_scalar(value, JsonTree::Kind::kString, std::move(digits));
+  return {};
+}
+
 Status replace_with_json(JsonTree& value, std::string_view json) {
   Result<JsonTree> parsed = JsonTree::parse(json);
   if (!parsed.ok()) {
@@ -154,10 +183,10 @@ Status replace_with_json(JsonTree& value, std::string_view json) {
   return {};
 }
 
-Status embed_document(JsonTree& value) {
+Status embed_document(JsonTree& value, bool is_text_kept) {
   WEIR_TRY(replace_with_json(value, value.text));
   static weir::internal::WarnOnce warning;
-  if (value.kind == JsonTree::Kind::kNull && warning.is_due()) {
+  if (value.kind == JsonTree::Kind::kNull && !is_text_kept && warning.is_due()) {
     WEIR_WARN("the JSON column {} holds the document null, which is read like SQL's NULL",
               json_string(value.key));
   }
@@ -185,45 +214,84 @@ Status decode_connect_value(JsonTree& value, const ConnectType& type, ConnectCon
         return replace_with_json(value, json_bytes(ByteView(*bytes)));
       }
       return connect_misfit(value, "is not Base64");
+    case Encoding::kBits:
+      return convert_bits(value, type, how);
     case Encoding::kJsonText:
-      return how.embeds_json ? embed_document(value) : Status();
+    case Encoding::kExactJsonText:
+      return how.embeds_json ? embed_document(value, how.keeps_documents &&
+                                                         type.encoding == Encoding::kExactJsonText)
+                             : Status();
     case Encoding::kUtcText:
-      std::erase(value.text, 'Z');
+      convert_utc_text(value);
       break;
   }
   return {};
 }
 
-// Reverses elapsed_text().
-std::optional<WideTicks> elapsed_nanos(std::string_view text) {
-  if (text.starts_with("PT") && text.ends_with('S')) {
-    text = text.substr(2, text.size() - 3);
-  } else if (std::ranges::count(text, ':') != 2) {
-    return std::nullopt;
-  }
+// [-]DIGITS[.FRACTION] seconds.
+std::optional<WideTicks> nanos_of_seconds(std::string_view text) {
   const bool is_negative = text.starts_with('-');
   text.remove_prefix(is_negative ? 1 : 0);
   const std::size_t point = std::min(text.find('.'), text.size());
+  const auto whole = avro::detail::parse_integer(text.substr(0, point));
   const auto fraction = avro::detail::parse_integer(fmt::format("0{}e9", text.substr(point)));
-  WideTicks seconds = 0;
-  int parts = 0;
-  for (text = text.substr(0, point); !text.empty(); ++parts) {
-    const std::string_view part = text.substr(0, text.find(':'));
-    const std::optional<std::int64_t> number = avro::detail::parse_integer(part);
-    if (!number || parts == 3) {
-      return std::nullopt;
-    }
-    seconds = (seconds * 60) + *number;
-    text.remove_prefix(std::min(part.size() + 1, text.size()));
-  }
-  if (!fraction || parts == 0) {
+  if (!whole || !fraction) {
     return std::nullopt;
   }
-  return ((seconds * kConnectNanosPerSecond) + *fraction) * (is_negative ? -1 : 1);
+  return ((WideTicks{*whole} * kConnectNanosPerSecond) + *fraction) * (is_negative ? -1 : 1);
+}
+
+// [-]HH:MM:SS[.FRACTION]
+std::optional<WideTicks> nanos_of_clock(std::string_view text) {
+  const bool is_negative = text.starts_with('-');
+  text.remove_prefix(is_negative ? 1 : 0);
+  WideTicks nanos = 0;
+  for (int parts = 0; parts < 3; ++parts) {
+    const std::string_view part = parts < 2 ? text.substr(0, text.find(':')) : text;
+    const std::optional<WideTicks> number = nanos_of_seconds(part);
+    if (!number) {
+      return std::nullopt;
+    }
+    nanos = (nanos * 60) + *number;
+    text.remove_prefix(std::min(part.size() + 1, text.size()));
+  }
+  return is_negative ? -nanos : nanos;
+}
+
+// ISO 8601, in which each part has its own sign. A day has 24 hours.
+Result<WideTicks> nanos_of_interval(const JsonTree& value) {
+  WideTicks nanos = 0;
+  bool is_in_time = false;
+  for (std::string_view text = std::string_view(value.text).substr(1); !text.empty();) {
+    const std::size_t end = std::min(text.find_first_of("YMDTHS"), text.size() - 1);
+    const char unit = text[end];
+    const std::optional<WideTicks> number = nanos_of_seconds(text.substr(0, end));
+    text.remove_prefix(end + 1);
+    const std::size_t index = std::string_view("DHMS").find(unit);
+    if (unit == 'T' && end == 0) {
+      is_in_time = true;
+    } else if (number && (unit == 'Y' || (unit == 'M' && !is_in_time))) {
+      if (*number != 0) {
+        return connect_misfit(
+            value, "has months or years, which have no fixed length; declare a std::string");
+      }
+    } else if (number && index != std::string_view::npos) {
+      constexpr int kSeconds[] = {86'400, 3600, 60, 1};
+      nanos += *number * kSeconds[index];
+    } else {
+      return connect_misfit(value, "is not a duration of ISO 8601; declare a std::string");
+    }
+  }
+  return nanos;
 }
 
 Status fit_duration(JsonTree& value, const JsonShape& shape) {
-  const std::optional<WideTicks> nanos = elapsed_nanos(value.text);
+  std::optional<WideTicks> nanos;
+  if (value.text.starts_with('P')) {
+    WEIR_TRY_ASSIGN(nanos, nanos_of_interval(value));
+  } else {
+    nanos = nanos_of_clock(value.text);
+  }
   const WideTicks divisor = WideTicks{shape.tick_numerator} * kConnectNanosPerSecond;
   WideTicks scaled = 0;
   if (!nanos || __builtin_mul_overflow(*nanos, WideTicks{shape.tick_denominator}, &scaled) ||
@@ -248,7 +316,14 @@ Status check_time_unit(const JsonTree& value, const JsonShape& shape) {
   return {};
 }
 
-Status fit_number(JsonTree& value) {
+Status fit_number(JsonTree& value, const JsonShape& shape) {
+  if (const std::string_view special = weir::internal::special_number(value.text);
+      !special.empty()) {
+    value.text = special;
+    return shape.kind == JsonShape::Kind::kFloat
+               ? Status()
+               : connect_misfit(value, "is not an integer; declare a double or a std::string");
+  }
   const Result<JsonTree> number = JsonTree::parse(value.text);
   if (!number.ok() || number->kind != JsonTree::Kind::kNumber) {
     return connect_misfit(value,
@@ -287,7 +362,7 @@ Status fit_connect_value(JsonTree& value, const JsonShape& shape, bool has_schem
   }
   if ((shape.kind == Kind::kInteger || shape.kind == Kind::kFloat) &&
       value.kind == JsonTree::Kind::kString) {
-    return shape.tick_denominator != 0 ? fit_duration(value, shape) : fit_number(value);
+    return shape.tick_denominator != 0 ? fit_duration(value, shape) : fit_number(value, shape);
   }
   return {};
 }
@@ -341,9 +416,17 @@ Status convert_connect_value(JsonTree& value, const ConnectType* type, const Jso
   while (shape != nullptr && shape->kind == JsonShape::Kind::kOptional) {
     shape = &shape->element();
   }
+  if (type != nullptr && type->encoding == ConnectType::Encoding::kBits && shape != nullptr &&
+      shape->kind != JsonShape::Kind::kString) {
+    return shape->kind == JsonShape::Kind::kSequence
+               ? fit_bytes(value, shape->element(), how)
+               : connect_misfit(value,
+                                "is a bit string; declare a std::string or a vector of bytes");
+  }
   if (type != nullptr) {
     const bool wants_text = shape != nullptr && shape->kind == JsonShape::Kind::kString;
-    WEIR_TRY(decode_connect_value(value, *type, {how.is_avro, how.embeds_json && !wants_text}));
+    WEIR_TRY(decode_connect_value(
+        value, *type, {how.is_avro, how.embeds_json && !wants_text, how.keeps_documents}));
   } else if (looks_like_variable_decimal(value) &&
              (shape == nullptr || shape->kind != JsonShape::Kind::kObject)) {
     WEIR_TRY(convert_variable_decimal(value, how));

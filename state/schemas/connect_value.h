@@ -10,6 +10,7 @@ namespace weir::state {
 struct ConnectConversion {
   bool is_avro = false;  // or else bytes are in Base64
   bool embeds_json = true;
+  bool keeps_documents = false;  // the caller has the text of each kExactJsonText
 };
 
 // Rewrites a value into the forms of SchemaField::Type and then, if there is a `shape`, into what

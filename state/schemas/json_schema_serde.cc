@@ -116,6 +116,15 @@ Status internal::write_registry_json(const void* value, const JsonSchemaType& ty
     return Error(Errc::kInvalidArgument, cause.what());
   }
   WEIR_TRY(validate_json(output->plan, cache->scratch(), Errc::kInvalidArgument));
+  // A number that is not finite is written as a string, which the derived schema does not allow.
+  if (const std::string_view json = cache->scratch();
+      type.given.empty() && output->plan == nullptr &&
+      (json.find("\"NaN\"") != std::string_view::npos ||
+       json.find("Infinity\"") != std::string_view::npos)) {
+    WEIR_TRY_ASSIGN(const ParsedSchemaHandle derived, parse_own_json_schema(type));
+    WEIR_TRY_ASSIGN(const auto validator, shared_validator(derived));
+    WEIR_TRY(validate_json(validator, json, Errc::kInvalidArgument));
+  }
   SerdeCache::write(*output, cache->scratch(), out, context);
   return {};
 }

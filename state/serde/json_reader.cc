@@ -155,9 +155,14 @@ class ShapedJsonReader {
   bool read_float(Element element, const JsonShape& shape, void* value) {
     double number = 0;
     if (!is_ok(element.get(number))) {
-      return mismatch(element, "a number");
-    }
-    if (shape.size == sizeof(float) && std::isinf(static_cast<float>(number))) {
+      std::string_view text;
+      if (!is_ok(element.get(text)) ||
+          (text != "NaN" && text != "Infinity" && text != "-Infinity")) {
+        return mismatch(element, "a number");
+      }
+      const double infinity = text == "Infinity" ? HUGE_VAL : -HUGE_VAL;
+      number = text == "NaN" ? std::nan("") : infinity;
+    } else if (shape.size == sizeof(float) && std::isinf(static_cast<float>(number))) {
       return mismatch(element, "within the range of a float");
     }
     shape.store(value, std::bit_cast<std::uint64_t>(number));

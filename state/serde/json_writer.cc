@@ -193,7 +193,8 @@ class ShapedJsonWriter {
 
   bool write_float(double number) {
     if (!std::isfinite(number)) {
-      return fail("is NaN or infinity");
+      const char* const infinity = number > 0 ? "Infinity" : "-Infinity";
+      return write_any_string(std::isnan(number) ? "NaN" : infinity);
     }
     out_.advance(put_double(number, out_.room(kJsonNumberBytesMax)));
     return true;

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <cmath>
 
 namespace weir::debezium_table_test {
 namespace {
@@ -141,6 +142,16 @@ TEST_F(DebeziumTable, TakesTheUnitsFromTheMembersIfThereIsNoSchema) {
   EXPECT_EQ(order.blob, (std::vector<std::uint8_t>{0, 255}));
   EXPECT_THAT(send("1", event("c", R"({"price":"+DE="})")), HasSubstr("decimal.handling.mode"));
   EXPECT_THAT(send("1", event("c", R"({"at":1772323200000000000})")), HasSubstr("member's unit"));
+}
+
+TEST_F(DebeziumTable, KeepsNumbersThatAreNotFiniteAndReadsIntervals) {
+  EXPECT_EQ(send("1", event("c", R"({"price":"NAN","took":"P0Y0M1DT1H-2M3.5S"})")), "");
+  EXPECT_TRUE(std::isnan(row(1).price.value_or(0)));
+  EXPECT_EQ(row(1).took, milliseconds(89'883'500));
+  EXPECT_EQ(send("1", event("c", R"({"price":"-Infinity","took":"-838:59:59.5"})")), "");
+  EXPECT_EQ(row(1).price, -HUGE_VAL);
+  EXPECT_EQ(row(1).took, milliseconds(-3'020'399'500));
+  EXPECT_THAT(send("1", event("c", R"({"took":"P0Y1M0DT0H0M0S"})")), HasSubstr("has months"));
 }
 
 TEST_F(DebeziumTable, ReadsAvroWhoseRowIsInAReferencedSchema) {

@@ -3,10 +3,12 @@ import base64
 import datetime
 import decimal
 import json
+import lzma
 import os
 import pathlib
 import random
 import struct
+import subprocess
 import sys
 import unittest
 
@@ -105,6 +107,12 @@ class DebeziumCase(ExportCase):
         schemas = (avro_row({"id": COLUMNS["id"]}), envelope, avro_row(columns))
         return "--schema-registry", self.registry({i + 1: ("AVRO", json.dumps(s)) for i, s in enumerate(schemas)}).url
 
+    def replay(self, name):
+        """Writes recorded events to a topic with that name."""
+        self.create("--partitions", "3", topic=name)
+        events = lzma.decompress(pathlib.Path(support.DATA, f"debezium/{name}.jsonl.xz").read_bytes())
+        self.weir("produce", name, "--input-format", "json", "--parse-partition", stdin=events)
+
 
 class Files(DebeziumCase):
     def export(self, *options, code=0):
@@ -122,6 +130,22 @@ class Files(DebeziumCase):
         self.assertEqual(self.export(*DEBEZIUM, *self.serve(COLUMNS)),
                          [({"id": 1}, value) for value in (expected, expected, None)] * 2)
         self.assertNotIn("no schema", self.stderr)
+
+    def test_a_deletion_and_its_tombstone_are_one_line(self):
+        self.create()
+        self.send([('{"id":1}', {"op": "d"}), ('{"id":1}', None), ('{"id":2}', None), ('{"id":3}', {"op": "d"})])
+        self.assertEqual(self.export(*DEBEZIUM), [({"id": key}, None) for key in (1, 2, 3)])
+        self.send([('{"id":4}', {"op": "d"}), ('{"id":4}', None)])
+        for _ in range(2):
+            self.assertEqual(self.export(*DEBEZIUM), [({"id": key}, None) for key in (1, 2, 3, 4)])
+
+    def test_a_change_of_columns_that_leaves_older_rows_wrong_is_reported(self):
+        for name, warning in (("schemas-added", '"level" was added with a default'), ("schemas-ordinary", None),
+                              ("schemas-renamed", '"old_name" was dropped or renamed'), ("tuned-defaulted", None)):
+            self.replay(name)
+            self.weir("export", name, "--to-dir", f"{self.folder}/{name}", *DEBEZIUM)
+            self.assertEqual(self.stderr.count("WARN"), 1 if warning else 0, self.stderr)
+            self.assertIn(warning or "", self.stderr)
 
     def test_values_outside_the_usual_ranges(self):
         cases = [("MicroTimestamp", 9223372036825200000, "infinity"), ("Timestamp", -9223372036832400000, "-infinity"),
@@ -221,6 +245,30 @@ class Postgres(DebeziumCase):
         self.export(*DEBEZIUM)
         found = self.sql("SELECT " + ", ".join(f"pg_typeof({column}), {column}" for column in COLUMNS) + " FROM t")
         self.assertEqual(found.split("|"), [text for *_, kind, value in COLUMNS.values() for text in (kind, value)])
+
+    def test_recorded_events_arrive_unchanged_unless_debezium_has_changed_them(self):
+        for script in ("schema", "before", "changes"):
+            subprocess.run([f"{self.server.programs}/psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-f",
+                            f"{support.DATA}/debezium/{script}.sql"], check=True)
+        # JSON null, the spaces of json, the offset of timetz, and arrays with dimensions or bounds
+        always = {33, 37, 41, 43, 44}
+        for name, differing in (("schemas-edges", always | {1, 2, 3, 4, 6, 34, 35, 36}), ("tuned-edges", always | {32}),
+                                ("schemas-ordinary", set()), ("tuned-ordinary", set())):
+            with self.subTest(name):
+                table = name.split("-")[1]
+                self.replay(name)
+                self.sql(f"CREATE TABLE {name.replace('-', '_')} (LIKE {table} INCLUDING INDEXES)")
+                self.weir("export", name, "--to-postgres", "postgres", *DEBEZIUM)
+                found = self.sql(f"SELECT id % 100 FROM {table} a FULL JOIN {name.replace('-', '_')} b USING (id) "
+                                 "WHERE a::text IS DISTINCT FROM b::text")
+                self.assertEqual(set(map(int, found.split())), differing)
+
+    def test_a_bytea_column_keeps_the_bytes_of_a_bit_string(self):
+        self.replay("schemas-edges")
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, bits bytea)")
+        self.weir("export", "schemas-edges", "--to-postgres", "postgres", "--table", "t", "--new-members", "ignore",
+                  *DEBEZIUM)
+        self.assertEqual(self.sql("SELECT bits FROM t WHERE id = 56"), "\\x0302")
 
     def test_units_are_read_from_any_avro_schema(self):
         columns = {name: COLUMNS[name] for name in ("at6", "at3", "t3", "took")}

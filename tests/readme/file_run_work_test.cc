@@ -19,11 +19,11 @@ struct Step {
 };
 WEIR_JSON(Step, walker, at)
 
-struct Speed {
+struct Remark {
   std::string walker;
-  double speed = 0;
+  std::string text;
 };
-WEIR_JSON(Speed, walker, speed)
+WEIR_JSON(Remark, walker, text)
 
 struct Walker {
   std::string name;
@@ -133,13 +133,13 @@ TEST_F(FileRunWork, GivesATimeFunctionEveryLineInOrder) {
   EXPECT_FALSE(has_missed_a_line);
 }
 
-// The topic of a count has no values, and JSON has no infinity.
+// The topic of a count has no values, and JSON has only UTF-8.
 TEST_F(FileRunWork, CountsValuesThatCannotBeWritten) {
   write_steps(1000, 2);
   weir::StreamBuilder builder;
   builder.from(kSteps, &Step::at)
-      .map_values([](const Step& step) { return Speed{step.walker, HUGE_VAL}; })
-      .group_by(&Speed::walker)
+      .map_values([](const Step& step) { return Remark{step.walker, "\xff"}; })
+      .group_by(&Remark::walker)
       .count({"steps"})
       .to_stream()
       .to(kTotals);

@@ -5,6 +5,8 @@
 #include "log/server/broker/request_limits.h"
 #include "log/storage/partition/topic_settings.h"
 
+#include <weir/runtime/logger.h>
+
 #include <algorithm>
 #include <set>
 
@@ -139,6 +141,23 @@ std::vector<MetadataResponse::Topic> requested_topics(const protocol::MetadataRe
 
 }  // namespace
 
+// Kafka would create the topic, so its clients retry without an error.
+void MetadataHandler::note_missing(const std::string& topic) const {
+  constexpr int kRequestsBeforeWarning = 20;
+  constexpr std::size_t kMissingTopicsMax = 100;
+  const MutexLock lock(mutex_);
+  if (missing_.size() >= kMissingTopicsMax && !missing_.contains(topic)) {
+    return;
+  }
+  if (int& requests = missing_[topic];
+      requests < kRequestsBeforeWarning && ++requests == kRequestsBeforeWarning) {
+    WEIR_WARN(
+        "clients keep asking to create a topic on first use; create it, or set "
+        "auto.create.topics.enable=true topic={}",
+        topic);
+  }
+}
+
 void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& call) const {
   const bool asks_all = !request.topics || (call.version == 0 && request.topics->empty());
   if (asks_all && !mode_.has_caught_up()) {
@@ -170,6 +189,10 @@ void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& c
       kNewPartitionsMax / std::max(options_.default_partitions, 1), 1, kAutoCreatedTopicsMax);
   for (MetadataResponse::Topic& topic : response.topics) {
     describer.describe(topic);
+    if (topic.error_code == error::kUnknownTopicOrPartition && request.allow_auto_topic_creation &&
+        !options_.auto_create_topics) {
+      note_missing(*topic.name);
+    }
     if (!may_create || topic.error_code != error::kUnknownTopicOrPartition ||
         is_internal_topic(*topic.name)) {
       continue;

@@ -264,13 +264,23 @@ TEST(DescribedJson, RefusesMalformedJsonInUnknownMembers) {
   EXPECT_THAT(reread<Event>("\0\0\0\0\1{}"s), HasSubstr("schema registry"));
 }
 
+TEST(DescribedJson, NumbersThatAreNotFiniteAreStrings) {
+  for (const auto& [price, text] :
+       {std::pair(std::nan(""), R"("price":"NaN")"), std::pair(HUGE_VAL, R"("price":"Infinity")"),
+        std::pair(-HUGE_VAL, R"("price":"-Infinity")")}) {
+    const std::string json = json_of(Line{.item = "", .price = price});
+    EXPECT_THAT(json, HasSubstr(text));
+    EXPECT_THAT(JsonSerde<Line>::read(json).value().price, ::testing::NanSensitiveDoubleEq(price));
+  }
+}
+
 TEST(DescribedJson, WritesNothingThatItCouldNotRead) {
   std::string out = "kept";
   EXPECT_THAT([&] { JsonSerde<Line>::write({.item = "caf\xe9"}, out); },
               ThrowsMessage<SerdeError>(HasSubstr("'/item' is not valid UTF-8")));
   EXPECT_EQ(out, "kept");
-  EXPECT_THAT([] { json_of(std::vector<Line>{{}, {.item = "", .price = std::nan("")}}); },
-              ThrowsMessage<SerdeError>(HasSubstr("'/1/price' is NaN")));
+  EXPECT_THAT([] { json_of(std::vector<Line>{{}, {.item = "\xe9"}}); },
+              ThrowsMessage<SerdeError>(HasSubstr("'/1/item' is not valid UTF-8")));
   Visit visit{};
   for (int level = 1; level < 128; ++level) {
     Visit outer{};

@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 namespace weir::exporting {
 namespace {
 
@@ -11,6 +13,13 @@ namespace {
 std::string key_format_of(const ExportOptions& options) {
   const bool follows_value = options.key_format == "auto" && options.value_format == "debezium";
   return follows_value || options.key_format == "debezium" ? "connect" : options.key_format;
+}
+
+// The document null is no SQL NULL.
+void use_document_text(ExportValue& value, std::string_view text) {
+  const bool is_string = value.kind == ExportValue::Kind::kString;
+  value = {value.kind == ExportValue::Kind::kNull ? ExportValue::Kind::kObject : value.kind, text,
+           is_string ? value.text : text};
 }
 
 }  // namespace
@@ -37,6 +46,7 @@ void DecodedBatch::keep_legacy_forms(bool keeps) {
 }
 
 void DecodedBatch::use_types(std::optional<ExportTypes> types) {
+  deleted_keys_.clear();  // the export starts again
   typed_ = types ? std::make_unique<Typed>(*std::move(types), registry_) : nullptr;
 }
 
@@ -65,10 +75,25 @@ Status DecodedBatch::add(PartitionId partition, const RecordView& record) {
     decoded.value.schema = with_window_columns(decoded.value.schema);
   }
   decoded.is_tombstone = !has_value;
+  if (!keys_identify_rows_ && repeats_deletion(partition, record, decoded.is_tombstone)) {
+    members_.resize(entry.key_begin);
+    return {};
+  }
   entry.end = members_.size();
   records_.push_back(decoded);
   entries_.push_back(entry);
   return {};
+}
+
+// Debezium follows the event of a deletion with a tombstone, which is no further change.
+bool DecodedBatch::repeats_deletion(PartitionId partition, const RecordView& record,
+                                    bool is_deletion) {
+  if (is_deletion && !record.value.is_null()) {
+    deleted_keys_[partition] = record.key.view_or_empty();
+    return false;
+  }
+  const auto deleted = deleted_keys_.extract(partition);
+  return is_deletion && !deleted.empty() && deleted.mapped() == record.key.view_or_empty();
 }
 
 Status DecodedBatch::decode_key(const RecordView& record, ExportRecord& decoded) {
@@ -127,7 +152,13 @@ Result<bool> DecodedBatch::decode(FieldConverter& converter, NullableBytes bytes
     return false;
   }
   field.schema_format = converted.schema_format;
+  const std::size_t first_member = members_.size();
   WEIR_TRY(split(converter, converted.form, members_, field));
+  for (const auto& [column, text] : converted.documents) {
+    const auto member =
+        std::ranges::find(std::span(members_).subspan(first_member), column, &ExportMember::name);
+    use_document_text(member->value, arena_.keep(text));
+  }
   if (converted.other.json.empty()) {
     return true;
   }

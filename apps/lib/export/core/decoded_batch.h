@@ -59,6 +59,7 @@ class DecodedBatch {
     std::map<const SchemaField*, std::vector<SchemaField>> schemas;
   };
 
+  bool repeats_deletion(PartitionId partition, const RecordView& record, bool is_deletion);
   Status decode_key(const RecordView& record, ExportRecord& decoded);
   Status decode_windowed_key(Typed& typed, const RecordView& record, ExportRecord& decoded);
   ExportValue keep_time(const std::string& text);
@@ -80,6 +81,7 @@ class DecodedBatch {
   std::vector<Entry> entries_;
   std::vector<ExportMember> members_;
   std::deque<OtherForm> other_forms_;
+  std::map<PartitionId, std::string> deleted_keys_;  // by the last record, if it is such an event
 };
 
 }  // namespace weir::exporting

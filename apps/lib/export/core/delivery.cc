@@ -85,8 +85,11 @@ Status Delivery::deliver(std::span<const RecordBlock> blocks) {
     }
   }
   WEIR_TRY(write_batch());
-  // Moves past transaction markers and aborted records.
+  // Moves past transaction markers, aborted records and the tombstones that the batch has omitted.
   for (const RecordBlock& block : blocks) {
+    if (!block.records.empty()) {
+      pass(PartitionId(static_cast<std::int32_t>(block.assignment)), block.records.back());
+    }
     Offset& next = position_.partitions[block.assignment].next;
     next = std::max(next, block.next_offset);
   }

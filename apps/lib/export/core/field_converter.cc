@@ -239,7 +239,7 @@ void FieldConverter::warn_of_proto2_values(const ParsedSchema& schema) {
 Result<FieldConverter::Converted> FieldConverter::convert_connect(
     std::string_view json, const std::shared_ptr<const WriterSchema>& writer, TextArena& arena) {
   row_.clear();
-  const Result<internal::ConnectDecoder::Row> row = connect_.read(json, writer, row_);
+  Result<internal::ConnectDecoder::Row> row = connect_.read(json, writer, row_);
   if (!row.ok() && row.error().code() != Errc::kCorrupt) {
     return row.error();
   }
@@ -251,13 +251,17 @@ Result<FieldConverter::Converted> FieldConverter::convert_connect(
   if (part_ == RecordPart::kValue && !row->has_schema && !row->is_deleted &&
       !std::exchange(warned_of_no_schema_, true)) {
     WEIR_WARN(
-        "the records have no schema, so dates and times may be exported as bare numbers, and "
-        "decimals and bytes as Base64; set the converter's schemas.enable to true");
+        "the records have no schema, so dates and times may be exported as bare numbers, "
+        "decimals and bytes as Base64, and JSON as strings; set the converter's schemas.enable to "
+        "true");
   }
   // Bytes have the form that they have in Avro, whatever the converter.
   return Converted{{arena.keep(row_), row->fields},
                    row->has_schema ? std::optional(SchemaFormat::kAvro) : std::nullopt,
-                   row->is_deleted};
+                   row->is_deleted,
+                   {},
+                   false,
+                   std::move(row->documents)};
 }
 
 }  // namespace weir::exporting

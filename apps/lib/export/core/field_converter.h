@@ -31,6 +31,7 @@ class FieldConverter {
     // If an Avro schema names Connect's units, only one of the two forms is converted by them.
     Form other = {};
     bool is_other_converted = false;
+    std::vector<internal::ConnectDecoder::Document> documents = {};
   };
 
   // `registry` may be null, and otherwise must outlive the converter.

@@ -6,6 +6,7 @@
 
 #include <weir/runtime/iso_8601.h>
 #include <weir/runtime/json_text.h>
+#include <weir/state/schemas/connect_decoder.h>
 
 #include <fmt/core.h>
 
@@ -59,6 +60,15 @@ void append_bytea(std::string_view text, CellForm form, std::string& out) {
     out += text.substr(text.rfind('"') + 1);
     return;
   }
+  if (form == CellForm::kBits) {
+    for (; !text.empty(); text.remove_suffix(std::min<std::size_t>(text.size(), 8))) {
+      const std::string_view low = text.substr(text.size() - std::min<std::size_t>(text.size(), 8));
+      unsigned byte = 0;
+      std::from_chars(low.data(), low.data() + low.size(), byte, 2);
+      append_byte(byte);
+    }
+    return;
+  }
   unsigned bits = 0;
   unsigned count = 0;
   for (const char byte : text) {
@@ -92,7 +102,8 @@ bool is_bare_number(const ExportValue& value) {
 Error unknown_unit(const Column& column, std::string_view text) {
   std::string message =
       misfit(column, text, "is a number without a unit, which does not fit").message() +
-      "; send ISO 8601, or name the unit in a schema";
+      "; send ISO 8601, or name the unit in a schema, as Kafka Connect does with "
+      "schemas.enable=true";
   if (column.table_sql.empty()) {
     return Error(Errc::kInvalidRecord, std::move(message));
   }
@@ -168,6 +179,19 @@ Status append_avro_duration(const Column& column, const ExportValue& value, std:
   return {};
 }
 
+// Debezium's form.
+Status append_point(const Column& column, const ExportValue& value, std::string& out) {
+  TextArena arena;
+  std::vector<ExportMember> members;
+  JsonSplitter(arena).split(value.json, members).status().ignore("it was split before");
+  const auto x = std::ranges::find(members, "x", &ExportMember::name);
+  const auto y = std::ranges::find(members, "y", &ExportMember::name);
+  if (x == members.end() || y == members.end()) {
+    return misfit(column, value.json, "is not a value of");
+  }
+  return append_escaped(column, fmt::format("({},{})", x->value.text, y->value.text), out);
+}
+
 // The server would read 120000 as noon, or as an interval of that many seconds, and accept "now".
 Status append_time_of_day_or_interval(const Column& column, const ExportValue& value,
                                       std::string& out) {
@@ -218,6 +242,9 @@ Status append_converted(const Column& column, const Cell& cell, std::string& out
   if (cell.form == CellForm::kTicks && !text.empty()) {
     return append_ticks(column, text, out);
   }
+  if (cell.form == CellForm::kBits && column.kind != ColumnKind::kBytes) {
+    return misfit(column, text, "is a bit string, which does not fit");
+  }
   switch (column.kind) {
     case ColumnKind::kJson:
       return append_escaped(column, cell.value->json, out);
@@ -226,6 +253,18 @@ Status append_converted(const Column& column, const Cell& cell, std::string& out
       return {};
     case ColumnKind::kInteger:
       return append_escaped(column, without_zero_fraction(text), out);
+    case ColumnKind::kNumeric:
+    case ColumnKind::kReal:
+    case ColumnKind::kDouble:
+      if (const std::string_view special = internal::special_number(text); !special.empty()) {
+        return append_escaped(column, special, out);
+      }
+      break;
+    case ColumnKind::kOther:
+      if (column.type == "point" && cell.value->kind == ExportValue::Kind::kObject) {
+        return append_point(column, *cell.value, out);
+      }
+      break;
     case ColumnKind::kBoolean:
       if (text != "true" && text != "false" && text != "1" && text != "0") {
         return misfit(column, text, "is not a value of");

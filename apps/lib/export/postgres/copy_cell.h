@@ -13,6 +13,7 @@ namespace weir::exporting {
 enum class CellForm : std::uint8_t {
   kText,
   kBase64,
+  kBits,       // a bit string, whose bytes start with the least significant
   kHexObject,  // for an array: its elements can be Avro's bytes
   kTicks,      // a time in ISO 8601, whose fractional digits give the unit of its number
 };

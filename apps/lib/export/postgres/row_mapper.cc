@@ -41,6 +41,11 @@ const SchemaField* declaration_of(const ExportField& field, const ExportMember& 
   return found != field.schema.end() ? &*found : nullptr;
 }
 
+bool is_bit_string(const SchemaField* declared) {
+  return declared != nullptr && declared->type == SchemaField::Type::kString &&
+         declared->precision > 0;
+}
+
 // A member, and the form of the key or value that it belongs to.
 struct Source {
   const ExportField& field;
@@ -61,7 +66,7 @@ Cell bytes_cell(Source source) {
   const auto& [field, member] = source;
   const SchemaField* const declared = declaration_of(field, member);
   if (declared == nullptr || declared->type != SchemaField::Type::kBytes) {
-    return {&member.value};
+    return {&member.value, is_bit_string(declared) ? CellForm::kBits : CellForm::kText};
   }
   if (member.value.kind == ExportValue::Kind::kObject) {
     return {&member.value, CellForm::kHexObject};
@@ -78,6 +83,9 @@ Cell number_cell(Source source) {
       member.value.kind == ExportValue::Kind::kString &&
       field.schema_format.value_or(SchemaFormat::kAvro) == SchemaFormat::kAvro;
   const SchemaField* const declared = may_have_unit ? declaration_of(field, member) : nullptr;
+  if (is_bit_string(declared)) {
+    return {&member.value, CellForm::kBits};
+  }
   const bool is_time =
       declared != nullptr &&
       (declared->type == Type::kDate || declared->type == Type::kTime ||
@@ -224,7 +232,8 @@ Cell RowMapper::cell_of(std::size_t column, const ExportField& field, const Expo
       if (plain.kind == ExportValue::Kind::kNumber) {
         return {&plain};
       }
-      return kind == ColumnKind::kInteger || kind == ColumnKind::kNumeric ? cell : Cell{cell.value};
+      const bool has_ticks = kind == ColumnKind::kInteger || kind == ColumnKind::kNumeric;
+      return has_ticks || cell.form != CellForm::kTicks ? cell : Cell{cell.value};
     }
     case ColumnKind::kDate:
     case ColumnKind::kLocalTimestamp:

@@ -46,8 +46,8 @@ struct JsonSerde {
 
   /// Appends the value as JSON.
   ///
-  /// Errors: Throws SerdeError for invalid UTF-8, NaN, infinity, an enum value without a name, and
-  /// more than 256 levels of nesting.
+  /// Errors: Throws SerdeError for invalid UTF-8, an enum value without a name, and more than 256
+  /// levels of nesting. NaN and infinity are strings in a described struct, and otherwise errors.
   static void write(const T& value, std::string& out) {
     if constexpr (internal::has_described_struct<T>()) {
       internal::write_shaped_json(internal::json_shape_of<T>(), &value, out);

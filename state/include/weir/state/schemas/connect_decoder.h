@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 /// @file
 /// Internal: reads the records of Kafka Connect and the change events of Debezium
@@ -28,10 +29,16 @@ enum class ConnectContent : std::uint8_t {
 // Bounds:    trim_cache() forgets all schemas once there are more than 1,000.
 class ConnectDecoder {
  public:
+  // A JSON column of an import, whose text is not what the row embeds.
+  struct Document {
+    std::string column;
+    std::string text;
+  };
   struct Row {
     bool is_deleted = false;  // nothing was appended
     bool has_schema = false;
     std::span<const SchemaField> fields = {};  // valid until trim_cache()
+    std::vector<Document> documents = {};      // only without a shape
   };
 
   // With a `shape`, the JSON is what JsonSerde reads as that type, and a kRow is its key: all
@@ -57,6 +64,9 @@ class ConnectDecoder {
   class Impl;
   std::unique_ptr<Impl> impl_;
 };
+
+// "NaN", "Infinity" or "-Infinity" for that text or Debezium's name of it; otherwise empty.
+std::string_view special_number(std::string_view text);
 
 // Overwrites `value`, which has `shape`, with a key or with the row of a change event. Returns
 // false for a deletion. `context` can be null. Errors: kCorrupt; those of the schema registry.
