@@ -110,7 +110,7 @@ weir_library(testing DEPENDS runtime_testing state operators SOURCES ${testing_s
 
 # The optional components, each after those that it uses.
 if(weir_required OR NOT PROJECT_IS_TOP_LEVEL)
-  foreach(component schemas registry_client registry export s3 report console)
+  foreach(component schemas registry_client registry export import s3 report console)
     include(components/${component})
   endforeach()
 endif()

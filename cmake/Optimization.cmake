@@ -23,6 +23,7 @@ set(weir_hot_sources
   "^apps/lib/main/(csv_results|file_records|line_batch|read_command|record_|run_files|sorted_input|spool|transient_)"
   "^apps/examples/(count_words|rises|temperatures)"
   "^apps/cli/(iso_time|json_lines|line_reader)" "^apps/lib/export/core/json_splitter"
+  "^apps/lib/import/(core/(fenced|topic)_writer|postgres/(ch|replication_|row_|slot_reader|value_))"
   "^apps/weir/(line_parser|named_fields|produce_command)"
   "^apps/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")
@@ -34,7 +35,7 @@ set(weir_cold_sources
   "^apps/examples/(avro_orders|cafe|chat_bot|doors|price_bars|sales|webhooks)"
   "^apps/lib/(console|registry)/" "^apps/lib/report/(app|cluster_|dead_|diagnos|finding|group_|log_|offset_|session_|topic_)"
   "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
-  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_(delete|grow))_command)"
+  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|import|serve|topic_(delete|grow))_command)"
   "^log/(backup/|server/(admin|shared)/|format/metadata/|inspect/dump/)"
   "^log/server/broker/(acl_handler|api_versions|config_|(backup|cluster|feature|log_dir|quota|reassignment|scram)_handler)"
   "^log/server/security/(certificate_subject|principal_mapper|user_)"

@@ -17,7 +17,7 @@ endif()
 
 include(CMakePackageConfigHelpers)
 if(TARGET weir_schemas)
-  set(weir_optional_components schemas registry_client registry export export_postgres s3 console)
+  set(weir_optional_components schemas registry_client registry export export_postgres import import_postgres s3 console)
 endif()
 if(TARGET weir_main)
   list(APPEND weir_optional_components main)

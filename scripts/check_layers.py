@@ -31,7 +31,7 @@ LAYERS = {
 }
 LIBRARIES = ("runtime", "log", "state", "operators")
 # Installed libraries above all of those; each has its public headers in apps/lib/NAME/include.
-COMPONENTS_IN_APPS = ("registry", "export", "console", "main", "main.h")
+COMPONENTS_IN_APPS = ("registry", "import", "export", "console", "main", "main.h")
 SEES_INTERNALS = ("bench", "tests")
 
 # The parts of a library, lowest first. Each may include itself and the parts before it.

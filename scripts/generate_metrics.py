@@ -33,6 +33,8 @@ SECTIONS = (
      "gauges other than zero.\nA follower counts as in sync only if it has also fetched within "
      "`broker.session.timeout.ms`.", "weir_(replica|controller)_"),
     ("Memory", "Every `/metrics` page reports the [budget](memory.md) of its process.", "weir_memory_"),
+    ("Imports", "`weir import --http` and the [jobs](import.md#jobs-of-a-program) of a program have these.",
+     "weir_import_"),
     ("Pipelines", "`App::metrics()` has these.", "weir_(app|task|operator|store|lanes_dropped)_"),
     ("Sessions", "A `SessionProcessor` has these, and so has an application with `in_lanes`.\nThe `kafka_` names are "
      "those of kafka_exporter.", ""),
@@ -58,6 +60,7 @@ LABELS = (
     ("weir_(broker|server|log|wal|cleaner|scrub|tiered|replica|controller)_.*", ""),
     ("weir_memory_max_bytes", ""),
     ("weir_memory_used_bytes", "use"),
+    ("weir_import_.*", "import"),
     ("weir_app_state", "application state"),
     ("weir_app_(rebalances|producer_errors)_total", ""),
     ("weir_app_.*", "thread"),

@@ -49,6 +49,7 @@ JOBS = {
     "tiering": "--only replay --mebibytes 1024",
     "backup": "--mebibytes 512",
     "growth": "--keys 2000000 --backlog 1000000",
+    "import": "",
     "export": "--mode upsert --records 200000",
     "replication": "",
     "console": "--events 3000000 --queries q1 --loads 1",
@@ -316,6 +317,13 @@ def own_costs() -> dict[str, str]:
                                      Figure("backup", "copy.throughput")).cells()]
             for name in ("backup", "restore")], "backup"),
         "growth": growth(),
+        "import": table(["", "`weir import`", "PostgreSQL's client", "ratio", "Weir's peak memory"], [
+            *([label, *Pair(Figure("import", name), Figure("import", f"{name}.peer")).cells(),
+               str(Figure("import", f"{name}.memory"))]
+              for name, label in (("stream", "CPU per change"), ("copy", "copy of 300,000 rows"),
+                                  ("large_copy", "copy of 2,300,000 rows"))),
+            ["transaction of 2,000,000 rows", "", "", "", str(Figure("import", "transaction.memory"))],
+            ["from a commit to the derived row", str(Figure("import", "latency")), "", "", ""]], "import"),
         "export": table(["", "`weir export`", "PostgreSQL alone", "ratio"], [
             ["upsert", *Pair(Figure("export", "upsert"), Figure("export", "upsert.copy")).cells()]], "export"),
         "console": console(),

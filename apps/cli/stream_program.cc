@@ -59,6 +59,9 @@ class Run {
       if (has_feeder_) {
         feeder_->stop();
       }
+      if (program_.jobs != nullptr) {
+        program_.jobs->stop();
+      }
       bell_.ring();
     });
     const MemoryBudget::Limit memory_limit(memory_max_bytes());
@@ -69,6 +72,10 @@ class Run {
     Status done = log_->wait_until_ready([this] { return stop_.load(); });
     if (done.ok()) {
       done = execute_on_log();  // leaves the group before a node stops
+      if (program_.jobs != nullptr) {
+        const Status finished = program_.jobs->finish(log_->backend(), done.ok() && !stop_);
+        done = done.ok() ? finished : done;
+      }
     } else if (stop_) {
       done = Status();
     }
@@ -117,6 +124,12 @@ class Run {
     Backend& backend = overlay != nullptr ? *overlay : log_->backend();
     const ApplicationFolder application{.state_dir = app_options.state_dir,
                                         .application_id = options_.application_id};
+    if (program_.jobs != nullptr) {
+      WEIR_TRY(program_.jobs->start_inputs(log_->backend(), inputs_));
+      if (stop_) {
+        return {};
+      }
+    }
     const bool has_output = !options_.output.empty() || program_.table != nullptr;
     WEIR_TRY(has_output ? check_output(backend.admin(), application, inputs_, options_.output)
                         : Status());
@@ -133,6 +146,7 @@ class Run {
     App app(std::move(topology), app_options, backend,
             {system_clock(), posix_file_system(), *executor, program_.before_commit});
     WEIR_TRY(app.start());
+    const MetricsRegistry::Handle job_metrics = start_output_jobs(app);
     WEIR_TRY_ASSIGN(
         const auto server,
         StatusServer::open(http_settings_, app_pages(app),
@@ -162,6 +176,14 @@ class Run {
     const Status printed = print();
     linger();
     return printed;
+  }
+
+  MetricsRegistry::Handle start_output_jobs(App& app) {
+    if (program_.jobs == nullptr) {
+      return {};
+    }
+    program_.jobs->start_outputs(log_->backend());
+    return app.metrics().add(std::bind_front(&ProgramJobs::collect_metrics, program_.jobs));
   }
 
   bool is_node() const { return options_.common.node.is_set(); }
@@ -384,6 +406,7 @@ class Run {
     while (!stop_) {
       WEIR_TRY(log_->failure());
       WEIR_TRY(app.error());
+      WEIR_TRY(program_.jobs != nullptr ? program_.jobs->failure() : Status());
       bool fed = false;
       {
         const MutexLock lock(mutex_);

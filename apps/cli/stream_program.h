@@ -56,6 +56,22 @@ class Feeder {
   virtual bool refused() const { return false; }
 };
 
+// Work that runs beside the application, on its log. Threading: stop() from any thread, and the
+// others from the program's.
+class ProgramJobs {
+ public:
+  virtual ~ProgramJobs() = default;
+  // Starts what feeds the application. Returns when `inputs` can be checked, or after stop().
+  virtual Status start_inputs(Backend& log, const std::vector<std::string>& inputs) = 0;
+  // Starts what reads its outputs, which exist by now.
+  virtual void start_outputs(Backend& log) = 0;
+  virtual void collect_metrics(std::vector<MetricSample>& samples) = 0;
+  virtual Status failure() = 0;
+  virtual void stop() = 0;
+  // Ends all jobs. If the application has reached its end, they deliver its output first.
+  virtual Status finish(Backend& log, bool has_ended) = 0;
+};
+
 struct StreamProgram {
   std::string name;
   // Called after the input topic has been created.
@@ -72,6 +88,7 @@ struct StreamProgram {
   // The settings that the command line does not give.
   AppOptions defaults = {};
   std::function<Status()> before_commit = {};  // see Environment
+  ProgramJobs* jobs = nullptr;
 };
 
 // Returns `defaults` with the given settings. Errors: as AppOptions::parse().

@@ -74,4 +74,17 @@ CLI::Option* as_time(CLI::Option* option) {
   });
 }
 
+void accept_misplaced(CLI::App& command, std::vector<std::string>& arguments) {
+  // Leaves hidden positional arguments out of the usage line.
+  class UsageFormatter final : public CLI::Formatter {
+   public:
+    std::string make_option_usage(const CLI::Option* option) const override {
+      return option->get_group().empty() ? "" : CLI::Formatter::make_option_usage(option);
+    }
+  };
+
+  command.add_option("misplaced", arguments)->group("");
+  command.formatter(std::make_shared<UsageFormatter>());
+}
+
 }  // namespace weir::cli

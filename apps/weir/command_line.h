@@ -61,6 +61,10 @@ void define_reference_commands(CommandLine& line);  // config, version, help, co
 // Null if `parent` has no such command.
 const CLI::App* find_command(const CLI::App& parent, const std::string& name);
 
+// Collects further positional arguments. The parser would repeat a misplaced connection string, with
+// its password, in its message.
+void accept_misplaced(CLI::App& command, std::vector<std::string>& arguments);
+
 // Option kinds. Each returns its argument.
 CLI::Option* repeatable(CLI::Option* option, const std::string& type_name);
 CLI::Option* one_of(CLI::Option* option, const std::vector<std::string>& choices);

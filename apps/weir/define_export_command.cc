@@ -7,14 +7,6 @@
 namespace weir::cli {
 namespace {
 
-// Leaves hidden positional arguments out of the usage line.
-class ExportHelpFormatter final : public CLI::Formatter {
- public:
-  std::string make_option_usage(const CLI::Option* option) const override {
-    return option->get_group().empty() ? "" : CLI::Formatter::make_option_usage(option);
-  }
-};
-
 void add_file_export_options(CLI::App& command, ExportCommandOptions& options) {
   CLI::Option* const to =
       command.add_option("--to-dir", options.directory, "Write rolling files into this directory")
@@ -97,9 +89,7 @@ void define_export_command(CommandLine& line) {
        "PGPASSWORD or ~/.pgpass, because other users can see a command line."},
       export_topic);
   command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
-  // Without it, the parser would repeat a misplaced connection string in its message.
-  command.add_option("destination", options.misplaced)->group("");
-  command.formatter(std::make_shared<ExportHelpFormatter>());
+  accept_misplaced(command, options.misplaced);
   command.add_flag("-f,--follow", options.follow, "Export new records until interrupted");
   add_file_export_options(command, options);
   add_postgres_export_options(command, options);

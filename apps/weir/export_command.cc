@@ -1,12 +1,12 @@
 #include "apps/weir/export_command.h"
 
 #include "apps/cli/exit_codes.h"
+#include "apps/cli/export_types.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/output_type_cache.h"
 #include "apps/weir/commands.h"
-#include "apps/weir/recorded_types.h"
 #include "apps/weir/report_access.h"
 
 #include <weir/export/export.h>

@@ -4,6 +4,7 @@
 #include "apps/weir/command_line.h"
 #include "apps/weir/completion.h"
 #include "apps/weir/export_command.h"
+#include "apps/weir/import_command.h"
 #include "apps/weir/status_command.h"
 
 namespace weir::cli {
@@ -14,6 +15,7 @@ int run_tool(int argc, char** argv) {
   define_status_command(line);
   define_topic_commands(line);
   define_record_commands(line);
+  define_import_command(line);
   define_export_command(line);
   define_application_commands(line);
   define_log_commands(line);

@@ -1,6 +1,6 @@
 #include "apps/weir/mirror_position.h"
 
-#include "apps/cli/topic_reader.h"
+#include "apps/lib/import/core/fenced_writer.h"
 #include "apps/lib/report/json_values.h"
 
 #include <fmt/format.h>
@@ -118,21 +118,12 @@ Result<MirrorPosition> MirrorPosition::decode(std::string_view text, Timestamp w
 Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target,
                                                            const std::string& topic,
                                                            const std::string& key) {
-  WEIR_TRY_ASSIGN(const auto reader, TopicReader::open(target, topic));
-  std::string text;
-  Timestamp written_at = 0;
-  const auto keep_latest = [&](const RecordView& record) {
-    if (record.key.view_or_empty() == key) {
-      text = record.value.view_or_empty();
-      written_at = record.timestamp;
-    }
-    return Status();
-  };
-  WEIR_TRY(reader->update_to_end(keep_latest, &PartitionOffsets::high_watermark));
-  if (text.empty()) {
+  WEIR_TRY_ASSIGN(const auto stored, importing::load_position(target, {topic, key},
+                                                              importing::OpenTransactions::kAwait));
+  if (!stored) {
     return std::optional<MirrorPosition>();
   }
-  Result<MirrorPosition> position = MirrorPosition::decode(text, written_at);
+  Result<MirrorPosition> position = MirrorPosition::decode(stored->text, stored->written_at);
   if (!position.ok() && position.error().code() == Errc::kCorrupt) {
     return Error(Errc::kCorrupt, fmt::format("record {} of topic {} is not a mirror position ({}); "
                                              "to start over, delete that topic and the copy",

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/import/core/fenced_writer.h"
 #include "apps/weir/mirror_position.h"
 
 #include <memory>
@@ -15,8 +16,6 @@ class MirrorWriter {
   static Result<std::unique_ptr<MirrorWriter>> open(Backend& log, const std::string& topic,
                                                     const std::string& key,
                                                     Compression compression);
-  // Aborts an open transaction.
-  ~MirrorWriter();
 
   // Required before the first write() and after the topic has grown.
   Status refresh_topic();
@@ -24,21 +23,15 @@ class MirrorWriter {
   Status write(PartitionId partition, const RecordView& record);
   // After a failure the outcome may be unknown: every later commit fails, and only a new writer
   // can continue.
-  Status commit(const MirrorPosition& position);
+  Status commit(const MirrorPosition& position) { return writer_->commit(position.encode()); }
 
  private:
-  MirrorWriter(std::string topic, std::string key)
-      : topic_(std::move(topic)), key_(std::move(key)) {}
-  Status send(SinkTopic topic, PartitionId partition, const RecordRef& record);
-  Status try_commit(const MirrorPosition& position);
+  MirrorWriter(std::string topic, std::unique_ptr<importing::FencedWriter> writer)
+      : topic_(std::move(topic)), writer_(std::move(writer)) {}
 
   const std::string topic_;
-  const std::string key_;
-  std::unique_ptr<RecordSink> sink_;
+  const std::unique_ptr<importing::FencedWriter> writer_;
   SinkTopicInfo records_;
-  SinkTopicInfo positions_;
-  bool in_transaction_ = false;
-  Status failure_;
 };
 
 }  // namespace weir::cli

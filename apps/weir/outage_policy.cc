@@ -24,10 +24,10 @@ struct PatientOption {
   std::string_view command;
   const char* option;
 };
-constexpr PatientOption kPatientOptions[] = {{"consume", "--follow"}, {"mirror", "--follow"},
-                                             {"export", "--follow"},  {"export", "--max-outage"},
-                                             {"backup", "--every"},   {"backup", "--timeout"},
-                                             {"status", "--wait"}};
+constexpr PatientOption kPatientOptions[] = {
+    {"consume", "--follow"},    {"mirror", "--follow"}, {"export", "--follow"},
+    {"export", "--max-outage"}, {"backup", "--every"},  {"backup", "--timeout"},
+    {"status", "--wait"},       {"import", "--follow"}, {"import", "--max-outage"}};
 
 bool has_patient_option(const CLI::App& command) {
   return std::ranges::any_of(kPatientOptions, [&](const PatientOption& patient) {

@@ -7,7 +7,7 @@ set(export_postgres_header ${export_dir}/include/weir/export/postgres_destinatio
 list(REMOVE_ITEM export_headers ${export_postgres_header})
 weir_library(export DEPENDS schemas SOURCES ${export_sources} HEADERS ${export_headers} BASE_DIR apps/lib/export/include)
 
-# weir::export_postgres: the PostgreSQL destination, which is the only user of libpq.
+# weir::export_postgres: the PostgreSQL destination.
 pkg_check_modules(weir_libpq ${weir_required} IMPORTED_TARGET libpq)
 weir_needs(export_postgres PkgConfig::weir_libpq)
 file(GLOB export_postgres_sources CONFIGURE_DEPENDS ${export_dir}/postgres/*.cc)

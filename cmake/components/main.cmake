@@ -15,6 +15,7 @@ else()
     $<BUILD_INTERFACE:CLI11::CLI11>)
 endif()
 file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
-weir_library(main DEPENDS weir SOURCES ${main_sources}
+weir_library(main DEPENDS weir export import SOURCES ${main_sources}
   HEADERS apps/lib/main/include/weir/main.h apps/lib/main/include/weir/main/file_format.h
+          apps/lib/main/include/weir/main/jobs.h
   BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)

@@ -59,6 +59,23 @@ TEST_F(JobFindings, ARestartOrABriefOutageOfAnExportIsNoIncident) {
   EXPECT_TRUE(groups.empty());
 }
 
+TEST_F(JobFindings, AnImportThatHoldsBackItsSourceIsReported) {
+  const auto of_import = [this](const std::string& fields, Timestamp now) {
+    return kinds("weir.import.shop", "weir-job-1 " + fields + "\npublication weir\n", now);
+  };
+  EXPECT_EQ(of_import("running 1 5000 0 0 1073741824", 6000), "");
+  EXPECT_EQ(of_import("running 1 5000 0 0 2147483648", 6000), "importRetains");
+  EXPECT_EQ(findings.at(0).text,
+            "Import shop from publication weir makes its source keep 2048 MiB.");
+  EXPECT_EQ(of_import("running 1 5000 0 0 0", 25'000), "importStopped");
+  EXPECT_EQ(of_import("paused 1 14000 5000 0 0", 15'000), "importPaused");
+  EXPECT_EQ(of_import("stopped 1 5000 5000 0 0", 15'000), "importStopped");
+  EXPECT_EQ(of_import("stopped 0 0 0 0 0", kHour - 1), "");
+  EXPECT_EQ(of_import("stopped 0 0 0 0 0", kHour), "importStopped");
+  EXPECT_EQ(of_import("finished 0 0 0 0", kHour), "");
+  EXPECT_TRUE(groups.empty());
+}
+
 TEST_F(JobFindings, ARunningExportLagsOnlyBeyondItsCommitInterval) {
   for (const std::int64_t age : {359'999, 360'000}) {
     lag_ms = age;

@@ -1,4 +1,4 @@
-weir_tests(export DEPENDS weir::export weir::runtime_testing)
+weir_tests(export DEPENDS weir::export weir::import weir::runtime_testing)
 
 if(WEIR_BUILD_APPS)
   set(postgres_modules postgres postgres_table postgres_failover postgres_model round_trip)

@@ -14,6 +14,9 @@ POOLER_MISSING = "PgBouncer is not installed; install the package pgbouncer"
 
 
 def find_programs() -> str | None:
+    """WEIR_TEST_POSTGRES can name the folder of another version's programs."""
+    if chosen := os.environ.get("WEIR_TEST_POSTGRES"):
+        return chosen
     found = glob.glob("/usr/lib/postgresql/*/bin/initdb")
     return os.path.dirname(max(found, key=lambda path: float(path.split("/")[4]))) if found else None
 

@@ -16,7 +16,8 @@ from manual import ROOT
 BUILD = Path(os.environ["WEIR_BUILD_DIR"])
 PREFIX = Path(os.environ["WEIR_PREFIX"])
 COMPONENTS = ["runtime", "log", "kafka", "server", "state", "operators", "testing"]
-OPTIONAL_COMPONENTS = ["schemas", "registry_client", "registry", "export", "export_postgres", "s3", "console", "main"]
+OPTIONAL_COMPONENTS = ["schemas", "registry_client", "registry", "export", "export_postgres", "import",
+                       "import_postgres", "s3", "console", "main"]
 SAMPLES = ["averages", "chat_sessions", "console_demo", "nexmark", "orders", "word_count"]
 
 
@@ -343,7 +344,7 @@ class FetchContent(Subproject):
         link = self.planned_commands()[-1]
         linked = set(re.findall(r"libweir_(\w+)\.a", link))
         self.assertEqual(self.compiled_targets(), {"my_app", *linked})
-        self.assertEqual(linked & {"testing", "s3", "registry_client", "export_postgres"}, set())
+        self.assertEqual(linked & {"testing", "s3", "registry_client", "export_postgres", "import_postgres"}, set())
         if os.environ.get("WEIR_TEST_FULL"):
             self.shell(build)
         else:

@@ -3,6 +3,7 @@
 #include "apps/cli/history_config.h"
 #include "apps/cli/program.h"
 #include "apps/cli/stream_program.h"
+#include "apps/lib/main/job_runner.h"
 #include "apps/lib/main/load_command.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/read_command.h"
@@ -48,7 +49,8 @@ int run_on_log(cli::StreamProgram program, const Topology& topology, cli::Stream
   return cli::run_stream_program(std::move(program), options);
 }
 
-int run_parsed(int argc, char** argv, const Topology& topology, cli::StreamProgram program) {
+int run_parsed(int argc, char** argv, const Topology& topology, cli::StreamProgram program,
+               std::vector<Job> jobs) {
   cli::StreamOptions options;
   options.application_id =
       program.defaults.application_id.empty() ? program.name : program.defaults.application_id;
@@ -60,6 +62,10 @@ int run_parsed(int argc, char** argv, const Topology& topology, cli::StreamProgr
                "Like --until-end, but also close the open windows and fire the pending timers, "
                "which cannot be undone");
   add_file_options(app, files);
+  bool resyncs = false;
+  if (std::ranges::any_of(jobs, [](const Job& job) { return job.source != nullptr; })) {
+    app.add_flag("--resync", resyncs, "Read the sources of the imports from their beginning");
+  }
   if (int code = 0; !cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
@@ -81,6 +87,8 @@ int run_parsed(int argc, char** argv, const Topology& topology, cli::StreamProgr
     }
   }
   program.before_commit = flush_stdout;
+  JobRunner runner(std::move(jobs), topology, {!options.until_end, resyncs, options.partitions});
+  program.jobs = &runner;
   return run_on_log(std::move(program), topology, std::move(options));
 }
 
@@ -88,6 +96,10 @@ int run_parsed(int argc, char** argv, const Topology& topology, cli::StreamProgr
 }  // namespace main_program
 
 int run_main(int argc, char** argv, Topology topology, AppOptions options) {
+  return run_main(argc, argv, std::move(topology), std::move(options), {});
+}
+
+int run_main(int argc, char** argv, Topology topology, AppOptions options, std::vector<Job> jobs) {
   // Log messages can use the name until the process ends.
   static const std::string name = argc > 0 ? std::filesystem::path(argv[0]).filename() : "weir";
   const Topology owned = std::move(topology);
@@ -96,7 +108,7 @@ int run_main(int argc, char** argv, Topology topology, AppOptions options) {
   program.defaults = std::move(options);
   program.defaults.manual_stepping = false;
   return cli::run_program(name.c_str(), argc, argv, [&](int count, char** arguments) {
-    return main_program::run_parsed(count, arguments, owned, std::move(program));
+    return main_program::run_parsed(count, arguments, owned, std::move(program), std::move(jobs));
   });
 }
 

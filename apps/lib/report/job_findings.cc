@@ -15,6 +15,8 @@ constexpr std::int64_t kJobRestartMs = 10'000;  // a shorter stop or outage is n
 constexpr std::int64_t kExportSilenceMs = 4 * JobRecord::kHeartbeatMs;
 // Backups that were taken by hand within minutes are no schedule of minutes.
 constexpr std::int64_t kBackupAgeMsMin = 3'600'000;
+constexpr std::int64_t kImportGapMsMax = 3'600'000;  // between runs without --follow
+constexpr std::uint64_t kImportRetainedBytesMax = 1ULL << 30U;
 
 std::optional<JobRecord> job_record_of(const log::SurveyedGroup& group) {
   if (weir::internal::is_job_group(group.description.group_id)) {
@@ -76,6 +78,54 @@ std::optional<Finding> export_problem(const GroupProgress& progress, const JobRe
   return std::nullopt;
 }
 
+std::optional<Finding> import_problem(const std::string& id, const JobRecord& record,
+                                      Timestamp now) {
+  using State = JobRecord::State;
+  const std::string name = id.substr(weir::internal::kImportGroupPrefix.size());
+  const auto finding = [&](Severity severity, const char* kind, Timestamp since,
+                           std::string_view predicate, std::string_view step) {
+    return Finding{severity,
+                   kind,
+                   fmt::format("Import {} from {} {}.", name, record.location, predicate),
+                   fmt::format("{}. If it was retired, run `{}`.", step,
+                               record.retained_bytes
+                                   ? fmt::format("weir import {} --from-postgres URL --drop", name)
+                                   : "weir group delete " + id),
+                   {"group", id},
+                   "import " + name,
+                   since};
+  };
+  const char* const risk = record.retained_bytes ? ", before the source's disk is full" : "";
+  const bool has_lasted =
+      now - record.since >= (record.is_continuous ? kJobRestartMs : kImportGapMsMax);
+  if (record.state == State::kFailed) {
+    return finding(Severity::kCritical, "importFailed", record.since, "has failed: " + record.error,
+                   fmt::format("Remove the cause, and start it again{}", risk));
+  }
+  if (record.state == State::kStopped || record.state == State::kFinished) {
+    return record.state == State::kStopped && has_lasted
+               ? std::optional(finding(Severity::kWarning, "importStopped", record.since,
+                                       "was stopped", fmt::format("Start it again{}", risk)))
+               : std::nullopt;
+  }
+  if (now - record.time >= kExportSilenceMs) {
+    return finding(Severity::kWarning, "importStopped", record.time,
+                   "no longer reports: it was killed, is blocked, or cannot reach the log",
+                   fmt::format("Check its process, and start it again{}", risk));
+  }
+  if (record.state == State::kPaused && now - record.since >= kJobRestartMs) {
+    return finding(Severity::kWarning, "importPaused", record.since,
+                   "is paused and retries: " + record.error,
+                   "Remove the cause; the import then continues by itself");
+  }
+  if (record.retained_bytes > kImportRetainedBytesMax) {
+    return finding(Severity::kWarning, "importRetains", record.time,
+                   fmt::format("makes its source keep {} MiB", *record.retained_bytes >> 20U),
+                   "End any long transaction in the source, and check that the import keeps up");
+  }
+  return std::nullopt;
+}
+
 // A backup is overdue when two in a row are missing.
 std::optional<Finding> backup_problem(const std::string& id, const JobRecord& record,
                                       Timestamp now) {
@@ -124,6 +174,8 @@ void find_job_problems(std::vector<GroupProgress>& groups, Timestamp now,
       kept.push_back(std::move(progress));
     } else if (id.starts_with(weir::internal::kBackupGroupPrefix)) {
       problem = backup_problem(id, *record, now);
+    } else if (id.starts_with(weir::internal::kImportGroupPrefix)) {
+      problem = import_problem(id, *record, now);
     } else if (!progress.partitions.empty()) {  // the reader may see its topic
       problem = export_problem(progress, *record, now);
       if (!problem && record->state == JobRecord::State::kRunning) {

@@ -1,12 +1,11 @@
 #include "apps/lib/export/core/delivery.h"
+#include "apps/lib/export/core/outage.h"
 #include "apps/lib/export/core/position_check.h"
 #include "apps/lib/export/core/position_publisher.h"
 
 #include <weir/export/export.h>
 #include <weir/runtime/internal/growth_source.h>
 #include <weir/runtime/logger.h>
-#include <weir/runtime/retry_policy.h>
-#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
@@ -21,21 +20,7 @@ constexpr Duration kPollWait = std::chrono::milliseconds(100);
 // A quarter of the time since the last record, within these limits.
 constexpr Duration kTopicCheckIntervalMin = std::chrono::seconds(1);
 constexpr Duration kTopicCheckIntervalMax = std::chrono::seconds(5);
-constexpr Duration kOutageMaxOnce = std::chrono::minutes(5);
 constexpr std::size_t kPollBytesMax = 4U << 20U;
-
-void wait_unless_stopped(Duration time, const std::stop_token& stop) {
-  Mutex mutex;
-  CondVar stopped;
-  const std::stop_callback wake(stop, [&] {
-    const MutexLock lock(mutex);
-    stopped.notify_all();
-  });
-  const MutexLock lock(mutex);
-  if (!stop.stop_requested()) {
-    stopped.wait_for(mutex, time);
-  }
-}
 
 // Reads the topic, and starts again from the destination's position after each outage.
 class ExportRun {
@@ -100,21 +85,10 @@ class ExportRun {
   }
 
   Status pause(const Error& error) {
-    const MonotonicTime now = system_clock().monotonic();
-    if (failures_++ == 0) {
-      paused_at_ = now;
+    if (!outage_.has_begun()) {
       committed_at_pause_ = progress_.exported + progress_.rejected;
     }
-    const Duration limit =
-        options_.outage_max.value_or(options_.follow ? Duration::max() : kOutageMaxOnce);
-    const Duration left = limit - (now - paused_at_);
-    if (left <= Duration::zero()) {
-      return Error(error.code(),
-                   fmt::format("{}; gave up after {} s. Run the export again to continue",
-                               error.message(), (now - paused_at_) / std::chrono::seconds(1)));
-    }
-    const RetryPolicy policy{.backoff_max = options_.retry_backoff_max};
-    const Duration wait = std::min(policy.backoff(failures_, rng_), left);
+    WEIR_TRY_ASSIGN(const Duration wait, outage_.next_wait(error, "export"));
     WEIR_WARN("export of {} to {} is paused, retrying in {} ms: {}", options_.topic,
               destination_.name(), wait / std::chrono::milliseconds(1), error.message());
     progress_.is_paused = true;
@@ -130,7 +104,7 @@ class ExportRun {
                                 progress_.exported + progress_.rejected > committed_at_pause_)) {
       WEIR_WARN("export of {} to {} has resumed", options_.topic, destination_.name());
       progress_.is_paused = false;
-      failures_ = 0;
+      outage_.end();
       publisher_.resume();
     }
     if (delivery_.stored()) {
@@ -296,9 +270,7 @@ class ExportRun {
   std::optional<Uuid> ends_topic_id_;
   std::vector<Offset> ends_;
 
-  Rng rng_{entropy_seed()};
-  std::uint32_t failures_ = 0;
-  MonotonicTime paused_at_{};
+  Outage outage_{options_.outage_max, options_.follow, options_.retry_backoff_max};
   std::uint64_t committed_at_pause_ = 0;
   bool is_idle_ = false;
 };

@@ -34,7 +34,7 @@ constexpr SqlState kSqlStates[] = {
     {"42P07", Errc::kUnavailable},  // another session has just created the table
     {"28", Errc::kUnauthorized, "check the user, the password and pg_hba.conf"},
     {"42501", Errc::kUnauthorized,
-     "docs/reference/export.md lists the privileges that an export needs"},
+     "docs/reference/export.md and import.md list the privileges that are needed"},
     {"3D000", Errc::kInvalidConfig, "create the database, or correct its name"},
     {"42P10", Errc::kInvalidConfig,
      "an upsert needs a primary key or unique index on its key alone. A table that is partitioned "
@@ -247,27 +247,39 @@ std::string quote_identifier(std::string_view name) {
 // Asking for a writable server from the start would rely on what it reports at login. A pooler
 // repeats an old report, even after that server has been promoted.
 Result<std::unique_ptr<Connection>> Connection::open(const std::string& parameters,
-                                                     Duration timeout) {
+                                                     Duration timeout, Purpose purpose) {
   WEIR_TRY(check_parameters(parameters));
-  WEIR_TRY_ASSIGN(std::unique_ptr<Connection> first, connect(parameters, timeout, nullptr));
+  WEIR_TRY_ASSIGN(std::unique_ptr<Connection> first,
+                  connect(parameters, timeout, purpose, nullptr));
   WEIR_TRY_ASSIGN(const Rows read_only, first->query("SHOW transaction_read_only"));
   if (read_only.text(0, 0) == "off") {
     return first;
   }
   first.reset();
-  return connect(parameters, timeout, "read-write");
+  return connect(parameters, timeout, purpose, "read-write");
 }
 
 Result<std::unique_ptr<Connection>> Connection::connect(const std::string& parameters,
-                                                        Duration timeout, const char* target) {
+                                                        Duration timeout, Purpose purpose,
+                                                        const char* target) {
   const std::string seconds =
       std::to_string(std::chrono::ceil<std::chrono::seconds>(timeout).count());
   // The user's parameters override those before them, but not those after them.
-  const std::array<const char*, 6> names = {
-      "connect_timeout", "fallback_application_name", "dbname",
-      "client_encoding", "target_session_attrs",      nullptr};
-  const std::array<const char*, 6> values = {seconds.c_str(), "weir export", parameters.c_str(),
-                                             "UTF8",          target,        nullptr};
+  const std::array<const char*, 7> names = {"connect_timeout",
+                                            "fallback_application_name",
+                                            "dbname",
+                                            "client_encoding",
+                                            "target_session_attrs",
+                                            "replication",
+                                            nullptr};
+  const std::array<const char*, 7> values = {
+      seconds.c_str(),
+      purpose == Purpose::kExport ? "weir export" : "weir import",
+      parameters.c_str(),
+      "UTF8",
+      target,
+      purpose == Purpose::kReplication ? "database" : nullptr,
+      nullptr};
   std::unique_ptr<Connection> self(
       new Connection(PQconnectStartParams(names.data(), values.data(), 1), timeout));
   if (PQstatus(self->get()) == CONNECTION_BAD) {
@@ -288,6 +300,11 @@ Result<std::unique_ptr<Connection>> Connection::connect(const std::string& param
 }
 
 Result<Rows> Connection::query(const std::string& sql, const std::vector<std::string>& parameters) {
+  WEIR_TRY(send(sql, parameters));
+  return finish();
+}
+
+Status Connection::send(const std::string& sql, const std::vector<std::string>& parameters) {
   std::vector<const char*> values;
   values.reserve(parameters.size());
   for (const std::string& parameter : parameters) {
@@ -297,10 +314,51 @@ Result<Rows> Connection::query(const std::string& sql, const std::vector<std::st
                        ? PQsendQuery(get(), sql.c_str())
                        : PQsendQueryParams(get(), sql.c_str(), static_cast<int>(values.size()),
                                            nullptr, values.data(), nullptr, nullptr, 0);
-  if (sent != 1) {
+  return sent == 1 ? Status() : lost();
+}
+
+Result<bool> Connection::await_result(Duration wait) {
+  WEIR_TRY(flush(deadline()));
+  WEIR_TRY(PQisBusy(get()) != 0 ? poll(false, wait) : Status());
+  return PQisBusy(get()) == 0;
+}
+
+Result<std::optional<std::string_view>> Connection::read_copy(Duration wait) {
+  char* data = nullptr;
+  int size = PQgetCopyData(get(), &data, 1);
+  if (size == 0) {
+    WEIR_TRY(poll(false, wait));
+    size = PQgetCopyData(get(), &data, 1);
+  }
+  copied_.reset(data);
+  if (size < -1) {
     return lost();
   }
-  return finish();
+  if (size == -1) {
+    WEIR_TRY(finish().status());
+    return std::optional(std::string_view());
+  }
+  return size == 0 ? std::nullopt
+                   : std::optional(std::string_view(data, static_cast<std::size_t>(size)));
+}
+
+Result<std::string_view> Connection::read_copy() {
+  WEIR_TRY_ASSIGN(std::optional<std::string_view> data, read_copy(Duration::zero()));
+  for (const MonotonicTime until = data ? MonotonicTime() : deadline(); !data;) {
+    const Duration left = until - system_clock().monotonic();
+    WEIR_TRY_ASSIGN(data, left > Duration::zero() ? read_copy(left) : silent());
+  }
+  return *data;
+}
+
+void Connection::leave_copy(Duration wait) {
+  const MonotonicTime until = system_clock().monotonic() + wait;
+  timeout_ = Duration::zero();
+  bool is_open = PQputCopyEnd(get(), nullptr) == 1 && flush(until).ok();
+  while (is_open && system_clock().monotonic() < until) {
+    const auto data = read_copy(until - system_clock().monotonic());
+    is_open = data.ok() && *data != std::string_view();
+  }
 }
 
 // The output buffer is empty before each call, so libpq has room unless it is out of memory.
@@ -323,21 +381,26 @@ MonotonicTime Connection::deadline() const {
   return system_clock().monotonic() + timeout_ + std::chrono::seconds(1);
 }
 
+Error Connection::silent() const {
+  return Error(Errc::kTimedOut,
+               fmt::format("PostgreSQL did not answer within {} ms; check the server and the "
+                           "network, or raise --timeout",
+                           timeout_ / std::chrono::milliseconds(1)));
+}
+
 Status Connection::wait(bool wants_to_write, MonotonicTime deadline) {
-  const auto left =
-      std::chrono::ceil<std::chrono::milliseconds>(deadline - system_clock().monotonic()).count();
-  if (left <= 0) {
-    return Error(Errc::kTimedOut,
-                 fmt::format("PostgreSQL did not answer within {} ms; check the server and the "
-                             "network, or raise --timeout",
-                             timeout_ / std::chrono::milliseconds(1)));
-  }
+  const Duration left = deadline - system_clock().monotonic();
+  return left > Duration::zero() ? poll(wants_to_write, left) : silent();
+}
+
+Status Connection::poll(bool wants_to_write, Duration wait) {
   pollfd socket{.fd = PQsocket(get()), .events = POLLIN, .revents = 0};
   if (wants_to_write) {
     socket.events = POLLIN | POLLOUT;
   }
-  const int wait_ms = static_cast<int>(std::min<std::int64_t>(left, 60'000));
-  if (socket.fd < 0 || (::poll(&socket, 1, wait_ms) < 0 && errno != EINTR) ||
+  const int wait_ms = static_cast<int>(
+      std::min<std::int64_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count(), 60'000));
+  if (socket.fd < 0 || (wait_ms > 0 && ::poll(&socket, 1, wait_ms) < 0 && errno != EINTR) ||
       PQconsumeInput(get()) != 1) {
     return lost();
   }
@@ -371,7 +434,7 @@ Result<Rows> Connection::finish() {
       break;
     }
     const ExecStatusType status = PQresultStatus(next.get());
-    if (status == PGRES_COPY_IN) {
+    if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT || status == PGRES_COPY_BOTH) {
       return next;
     }
     if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK && failure.ok()) {

@@ -19,20 +19,26 @@ namespace weir::internal {
 
 inline constexpr std::string_view kExportGroupPrefix = "weir.export.";
 inline constexpr std::string_view kBackupGroupPrefix = "weir.backup.";
+inline constexpr std::string_view kImportGroupPrefix = "weir.import.";
 
 inline bool is_job_group(std::string_view group) {
-  return group.starts_with(kExportGroupPrefix) || group.starts_with(kBackupGroupPrefix);
+  return group.starts_with(kExportGroupPrefix) || group.starts_with(kBackupGroupPrefix) ||
+         group.starts_with(kImportGroupPrefix);
 }
 
 inline std::string export_group(std::string_view topic, std::string_view location) {
   return fmt::format("{}{}.{:08x}", kExportGroupPrefix, topic, crc32c(location));
 }
 
+inline std::string import_group(std::string_view name) {
+  return fmt::format("{}{}", kImportGroupPrefix, name);
+}
+
 inline std::string backup_group(std::string_view location) {
   return fmt::format("{}{:08x}", kBackupGroupPrefix, crc32c(location));
 }
 
-// What an export or a backup says about itself, in the metadata of an offset of a group of its own.
+// What an import, export or backup says about itself, in the metadata of an offset of its own group.
 // It is only displayed: no job resumes from it.
 struct JobRecord {
   enum class State : std::uint8_t { kRunning, kPaused, kStopped, kFailed, kFinished };
@@ -48,14 +54,16 @@ struct JobRecord {
   std::int64_t interval_ms = 0;  // between commits or backups; 0 if it is unknown
   std::string location = {};
   std::string error = {};
+  std::optional<std::uint64_t> retained_bytes = {};  // by the source of an import
 
   // Long texts are cut, so that the result fits into the metadata of an offset.
   std::string encode() const {
     std::string line = location.substr(0, 300);
     std::ranges::replace(line, '\n', ' ');
-    return fmt::format("weir-job-1 {} {} {} {} {}\n{}\n{}",
-                       kStates.at(static_cast<std::size_t>(state)), is_continuous ? 1 : 0, time,
-                       since, interval_ms, line, error.substr(0, 1000));
+    return fmt::format(
+        "weir-job-1 {} {} {} {} {}{}\n{}\n{}", kStates.at(static_cast<std::size_t>(state)),
+        is_continuous ? 1 : 0, time, since, interval_ms,
+        retained_bytes ? fmt::format(" {}", *retained_bytes) : "", line, error.substr(0, 1000));
   }
 
   // nullopt for any other text. The numbers of a result are small enough to be added.
@@ -74,6 +82,9 @@ struct JobRecord {
       return std::nullopt;
     }
     record.state = static_cast<State>(found - kStates.begin());
+    if (std::uint64_t bytes = 0; std::istringstream(later_fields) >> bytes) {
+      record.retained_bytes = bytes;
+    }
     std::getline(in, record.error, '\0');
     return record;
   }

@@ -1,0 +1,171 @@
+#include "apps/lib/import/core/topic_writer.h"
+
+#include "apps/cli/history_config.h"
+#include "apps/lib/import/core/stale_keys.h"
+
+#include <weir/runtime/internal/current_metadata.h>
+#include <weir/runtime/json_text.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <functional>
+#include <numeric>
+
+namespace weir::importing {
+
+Error TopicWriter::lost(const std::string& name, std::string_view how) const {
+  return {Errc::kOffsetOutOfRange,
+          fmt::format("topic {} {}, so it may lack records that import {} has written; start the "
+                      "import once with --resync",
+                      name, how, options_.name)};
+}
+
+Status TopicWriter::check_origin(const std::string& name, const Result<TopicDescription>& found) {
+  const auto known = record_.topics.find(name);
+  if (!found.ok()) {
+    return found.error().code() == Errc::kUnknownTopic ? lost(name, "was deleted") : found.error();
+  }
+  WEIR_TRY_ASSIGN(const TopicOrigin now, TopicOrigin::of(log_.admin(), *found));
+  if (known != record_.topics.end() && !now.continues(known->second)) {
+    return lost(name, now.has_id_of(known->second) ? "was restored or recovered" : "was recreated");
+  }
+  record_.topics.try_emplace(name, now);
+  return {};
+}
+
+Status TopicWriter::check_durable(const std::string& name) {
+  const auto settings = log_.admin().topic_settings(name);
+  if (!settings.ok()) {
+    return settings.error().code() == Errc::kUnauthorized ? Status() : settings.error();
+  }
+  const auto is_volatile = [](const TopicSetting& setting) {
+    return setting.name == "weir.durability" && setting.value == "memory";
+  };
+  if (std::ranges::any_of(*settings, is_volatile)) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("topic {0} has weir.durability=memory, and could lose records that the "
+                    "source has discarded; run `weir topic alter {0} --config "
+                    "weir.durability=fsync`",
+                    name));
+  }
+  return {};
+}
+
+Result<bool> TopicWriter::open_topic(const std::string& topic, const TopicConfig& config) {
+  Admin& admin = log_.admin();
+  Result<TopicDescription> found = admin.describe_topic(topic);
+  if (!found.ok() && found.error().code() == Errc::kUnknownTopic &&
+      !record_.topics.contains(topic)) {
+    found = admin.create_topic({topic, options_.partitions, config});
+    if (!found.ok() && found.error().code() == Errc::kTopicExists) {
+      return Error(Errc::kUnavailable, fmt::format("topic {} is being created", topic));
+    }
+    WEIR_TRY(found.status());
+  }
+  WEIR_TRY(check_origin(topic, found));
+  WEIR_TRY(check_durable(topic));
+  WEIR_TRY_ASSIGN(const auto sink, internal::KeyedTopic::open(writer_->sink(), topic));
+  WEIR_TRY_ASSIGN(const std::vector<Offset> ends, end_offsets(topic));
+  const std::int64_t offsets = std::transform_reduce(ends.begin(), ends.end(), std::int64_t{0},
+                                                     std::plus(), std::mem_fn(&Offset::value));
+  TopicOrigin& origin = record_.topics.at(topic);
+  if (offsets < origin.records) {
+    return lost(topic, "was recreated or truncated");
+  }
+  topics_.insert_or_assign(topic, Topic{sink, &origin});
+  return offsets > 0;
+}
+
+Status TopicWriter::write(const std::string& topic, const RecordRef& record) {
+  auto found = topics_.find(topic);
+  if (found == topics_.end()) {
+    WEIR_TRY(open_topic(topic, cli::history_config()).status());
+    found = topics_.find(topic);
+  }
+  Topic& to = found->second;
+  if (!to.layout) {
+    WEIR_TRY_ASSIGN(to.layout, to.sink.layout());
+  }
+  ++to.origin->records;
+  if (uncommitted_++ == 0) {
+    began_at_ = system_clock().monotonic();
+  }
+  Status written =
+      writer_->write(to.sink.info().handle, to.layout->place(record.key, PartitionId(0)), record);
+  if (!written.ok() && written.error().code() == Errc::kRecordTooLarge) {
+    constexpr std::size_t kKeyBytesShown = 100;
+    return Error(Errc::kRecordTooLarge,
+                 fmt::format("the record with the key {}: {}; run `weir topic alter {} --config "
+                             "max.message.bytes=N`, and start the import again",
+                             json_string(record.key.view_or_empty().substr(0, kKeyBytesShown)),
+                             written.error().message(), topic));
+  }
+  return written;
+}
+
+Result<std::vector<Offset>> TopicWriter::end_offsets(const std::string& topic) {
+  WEIR_TRY(uncommitted_ > 0 ? writer_->sink().flush().status() : Status());
+  const internal::CurrentMetadata required;
+  WEIR_TRY_ASSIGN(const TopicDescription description, log_.admin().describe_topic(topic));
+  std::vector<Offset> ends;
+  for (std::int32_t i = 0; i < description.partitions; ++i) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets({topic, PartitionId(i)}));
+    ends.push_back(at.high_watermark);
+  }
+  return ends;
+}
+
+Result<std::optional<std::uint32_t>> TopicWriter::sweep(const std::string& topic,
+                                                        std::span<const Offset> ends,
+                                                        std::uint32_t part) {
+  if (uncommitted_ > 0) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} cannot be swept while records are uncommitted; return a "
+                             "position first",
+                             topic));
+  }
+  WEIR_TRY_ASSIGN(const std::vector<Offset> now, end_offsets(topic));
+  StaleKeys stale(part);
+  WEIR_TRY(stale.find(log_, topic, ends, now));
+  for (const std::string& key : stale.keys()) {
+    WEIR_TRY(write(topic, {ByteView(key), {}, kNoTimestamp, {}}));
+  }
+  return stale.next_part();
+}
+
+Result<std::uint64_t> TopicWriter::commit(std::string position) {
+  record_.position = std::move(position);
+  WEIR_TRY(writer_->commit(record_.encode()));
+  for (auto& [name, topic] : topics_) {
+    topic.layout.reset();
+  }
+  return std::exchange(uncommitted_, 0);
+}
+
+Status TopicWriter::check_topics() {
+  for (const auto& [name, topic] : topics_) {
+    // The source may have finished with a deleted topic. Otherwise the next write fails.
+    const Result<TopicDescription> found = log_.admin().describe_topic(name);
+    const bool is_deleted = !found.ok() && found.error().code() == Errc::kUnknownTopic;
+    WEIR_TRY(is_deleted ? Status() : check_origin(name, found));
+  }
+  return {};
+}
+
+Error TopicWriter::explain(const Error& error) const {
+  const bool is_abort = error.code() == Errc::kFenced || error.code() == Errc::kInvalidTxnState ||
+                        error.code() == Errc::kInvalidProducerEpoch;
+  if (!is_abort || uncommitted_ == 0 ||
+      system_clock().monotonic() - began_at_ < options_.transaction_timeout) {
+    return error;
+  }
+  return {Errc::kInvalidConfig,
+          fmt::format("a transaction of import {} took longer than {} s; raise "
+                      "--transaction-timeout and the log's transaction.max.timeout.ms, or pass it "
+                      "with --resync",
+                      options_.name, options_.transaction_timeout / std::chrono::seconds(1))};
+}
+
+}  // namespace weir::importing

@@ -1,0 +1,56 @@
+#pragma once
+
+#include "apps/lib/import/core/import_record.h"
+
+#include <weir/import/import.h>
+#include <weir/runtime/internal/keyed_sink.h>
+
+#include <map>
+#include <memory>
+
+namespace weir::importing {
+
+// Writes the records of one attempt of an import, and notices topics that lose them.
+//
+// Threading: confined to the import's thread. It borrows the log and the options.
+class TopicWriter final : public ImportWriter {
+ public:
+  // `known`: the topics of the stored record.
+  TopicWriter(Backend& log, const ImportOptions& options, std::unique_ptr<FencedWriter> writer,
+              std::map<std::string, TopicOrigin> known)
+      : log_(log), options_(options), writer_(std::move(writer)), record_{std::move(known), {}} {}
+
+  Result<bool> open_topic(const std::string& topic, const TopicConfig& config) override;
+  Status write(const std::string& topic, const RecordRef& record) override;
+  Result<std::vector<Offset>> end_offsets(const std::string& topic) override;
+  Result<std::optional<std::uint32_t>> sweep(const std::string& topic, std::span<const Offset> ends,
+                                             std::uint32_t part) override;
+
+  // Returns the number of records.
+  Result<std::uint64_t> commit(std::string position);
+  // Errors: kOffsetOutOfRange if an open topic was recreated or restored.
+  Status check_topics();
+  // Replaces an error that the transaction's timeout has caused.
+  Error explain(const Error& error) const;
+
+ private:
+  struct Topic {
+    internal::KeyedTopic sink;
+    TopicOrigin* origin = nullptr;
+    std::optional<internal::KeyLayout> layout = {};  // of this transaction
+  };
+
+  Error lost(const std::string& name, std::string_view how) const;
+  Status check_origin(const std::string& name, const Result<TopicDescription>& found);
+  Status check_durable(const std::string& name);
+
+  Backend& log_;
+  const ImportOptions& options_;
+  const std::unique_ptr<FencedWriter> writer_;
+  ImportRecord record_;
+  std::map<std::string, Topic> topics_;
+  std::uint64_t uncommitted_ = 0;
+  MonotonicTime began_at_{};  // of the first uncommitted record
+};
+
+}  // namespace weir::importing

@@ -1,0 +1,84 @@
+#pragma once
+
+#include <weir/runtime/backend.h>
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+/// @file
+/// The interface between an import and the system that it reads (`docs/reference/import.md`).
+
+namespace weir {
+
+/// Takes the records of an import. They become visible together with the next position.
+///
+/// Threading: Use it only during `ImportSource::read()`.
+class ImportWriter {
+ public:
+  virtual ~ImportWriter() = default;
+
+  /// Creates a topic with these settings unless it exists. Returns whether it has ever had records.
+  ///
+  /// Errors: `kOffsetOutOfRange` if it was deleted or restored since the import last wrote to it;
+  /// `kInvalidConfig` if it has `weir.durability=memory`.
+  virtual Result<bool> open_topic(const std::string& topic, const TopicConfig& config) = 0;
+  /// Writes a record to the partition of its key, or to partition 0 if it has none. A topic that is
+  /// not open is opened with unlimited retention.
+  virtual Status write(const std::string& topic, const RecordRef& record) = 0;
+  /// Returns the offset after the last written record of each partition.
+  virtual Result<std::vector<Offset>> end_offsets(const std::string& topic) = 0;
+  /// Writes a tombstone for each key whose last record is a value before `ends`. One call handles as
+  /// many keys as fit into 32 MiB. Pass 0 as `part`, and then the result until it is `std::nullopt`.
+  ///
+  /// Requires: Nothing was written since the last position.
+  virtual Result<std::optional<std::uint32_t>> sweep(const std::string& topic,
+                                                     std::span<const Offset> ends,
+                                                     std::uint32_t part) = 0;
+};
+
+/// A system that can be read again from a position.
+///
+/// Errors: A retriable error (`is_retriable()`) pauses the import, which then discards the records
+/// after the last position and calls `open()` again. Any other error ends the import.
+///
+/// Threading: It serves one import at a time, and is called on that import's thread.
+class ImportSource {
+ public:
+  /// Whether another import is reading from a position.
+  enum class Use : std::uint8_t {
+    kUnknown,  ///< The source cannot tell. A new import then ends the earlier one.
+    kFree,     ///< None is.
+    kTaken,    ///< One is. This import waits until it has ended.
+  };
+
+  virtual ~ImportSource() = default;
+
+  /// Returns a description for messages. It must not contain a password.
+  virtual std::string name() const = 0;
+  /// Continues after the last committed position, or starts at the beginning if there is none.
+  /// `import_name` is `ImportOptions::name`.
+  virtual Status open(const std::string& import_name,
+                      const std::optional<std::string>& position) = 0;
+  /// Writes records, and waits up to `timeout` if there are none. If it returns a position, the
+  /// import commits it with all records that were written since the previous one.
+  virtual Result<std::optional<std::string>> read(ImportWriter& out, Duration timeout) = 0;
+  /// Returns whether it has returned a position after everything that it held at `open()`.
+  virtual bool is_caught_up() const = 0;
+
+  /// Tells that the position is durable, so that the data before it may be discarded.
+  virtual Status confirm(const std::string& /*position*/) { return {}; }
+  /// Ends what `open()` began. It is also called after a failed `open()`.
+  virtual void close() {}
+  /// Returns whether another import is reading from the position. It is called before `open()`.
+  virtual Result<Use> use_of(const std::string& /*position*/) { return Use::kUnknown; }
+  /// Stops keeping data for a position that will never be used again. If `is_restored`, the log is
+  /// a copy, whose original may still need that data.
+  virtual Status release(const std::string& /*position*/, bool /*is_restored*/) { return {}; }
+  /// Returns how much data the source keeps only for this import, if it does.
+  virtual std::optional<std::uint64_t> retained_bytes() const { return std::nullopt; }
+};
+
+}  // namespace weir

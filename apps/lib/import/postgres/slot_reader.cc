@@ -1,0 +1,230 @@
+#include "apps/lib/import/postgres/slot_reader.h"
+
+#include "apps/lib/import/postgres/slot.h"
+
+#include <weir/runtime/internal/pause.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::importing {
+namespace {
+
+constexpr Duration kBusyCommitInterval = std::chrono::milliseconds(100);
+constexpr Duration kIdleCommitInterval = std::chrono::seconds(10);
+constexpr Duration kCatalogInterval = std::chrono::seconds(10);
+constexpr Duration kCatalogCheckDelay = std::chrono::seconds(1);
+// The server sends each message by itself. A pause lets one system call receive many.
+constexpr Duration kReceivePause = std::chrono::milliseconds(1);
+constexpr int kMessagesPerClockRead = 64;
+
+Timestamp commit_timestamp(std::int64_t time) {
+  constexpr Timestamp kYear2000 = 946'684'800'000;
+  return kYear2000 + (time / 1000);
+}
+
+}  // namespace
+
+Status SlotReader::start() {
+  WEIR_TRY_ASSIGN(const Continuation before,
+                  check_continuity(ports_.sql, ports_.replication, position_));
+  const Status started =
+      stream_.start(position_.slot, ports_.options.publication, position_.last_commit.lsn);
+  // Only a slot that this connection holds cannot move any more.
+  WEIR_TRY_ASSIGN(const auto slot, SlotState::of(ports_.sql, position_.slot));
+  if (before.slot.reader == 0 && (!slot || slot->reader == 0)) {
+    WEIR_TRY(started);
+  }
+  if (!slot || slot->reader != ports_.replication.server_process() ||
+      slot->confirmed != before.slot.confirmed) {
+    return Error(Errc::kUnavailable,
+                 fmt::format("slot {} has another reader, or the connections lead to different "
+                             "servers; connect without a pooler",
+                             position_.slot));
+  }
+  WEIR_TRY(started);
+  position_.timeline = before.timeline;
+  position_.lsn = slot->confirmed;
+  awaits_last_commit_ = position_.last_commit.lsn >= slot->confirmed;
+  retained_bytes_ = slot->retained_bytes;
+  catalog_due_ = system_clock().monotonic() + kCatalogInterval;
+  WEIR_TRY_ASSIGN(end_mark_, emit_mark(ports_.sql));
+  return {};
+}
+
+bool SlotReader::is_caught_up() const {
+  return end_mark_.empty() && !transaction_ && !has_records_ && !tables_.has_work();
+}
+
+void SlotReader::commit_within(Duration time) {
+  commit_due_ = std::min(commit_due_, system_clock().monotonic() + time);
+}
+
+Status SlotReader::confirm() {
+  has_records_ = false;
+  commit_due_ = MonotonicTime::max();
+  return stream_.confirm(position_.lsn);
+}
+
+Status SlotReader::check_catalog(ImportWriter& out, MonotonicTime now) {
+  catalog_due_ = now + kCatalogInterval;
+  WEIR_TRY_ASSIGN(const auto slot, SlotState::of(ports_.sql, position_.slot));
+  retained_bytes_ = slot ? slot->retained_bytes : 0;
+  auto published = read_publication(ports_.sql, ports_.options.publication);
+  if (!published.ok()) {
+    return Error(Errc::kUnavailable, published.error().message());  // the next attempt decides
+  }
+  WEIR_TRY_ASSIGN(const TableSet::Update update, tables_.update(*std::move(published), out));
+  changes_.forget_encoders();
+  if (update.has_new_copy) {
+    copier_.restart();
+  }
+  // A new table is known to the position before its topic has records.
+  if (update.has_changed) {
+    commit_within(Duration::zero());
+    has_records_ = true;
+  }
+  return {};
+}
+
+Status SlotReader::sweep(const ImportedTable& table, ImportWriter& out) {
+  std::optional<TablePosition::Sweep>& sweep = table.position->sweep;
+  WEIR_TRY_ASSIGN(const auto next, out.sweep(table.topic, sweep->ends, sweep->part));
+  sweep->part = next.value_or(0);
+  if (!next) {
+    sweep.reset();
+  }
+  commit_within(Duration::zero());
+  has_records_ = true;
+  return {};
+}
+
+Status SlotReader::work_between_transactions(ImportWriter& out, MonotonicTime now) {
+  if (now >= catalog_due_) {
+    return check_catalog(out, now);
+  }
+  if (const ImportedTable* const stale = tables_.next_to_sweep()) {
+    return sweep(*stale, out);
+  }
+  const ImportedTable* const table = tables_.next_to_copy();
+  if (is_copying_ != (table != nullptr)) {
+    is_copying_ = table != nullptr;
+    copier_.restart();
+  }
+  WEIR_TRY_ASSIGN(const bool is_known, table != nullptr ? copier_.step(*table, out, now) : true);
+  catalog_due_ = is_known ? catalog_due_ : now;
+  return {};
+}
+
+Result<bool> SlotReader::read(ImportWriter& out, Duration timeout) {
+  MonotonicTime now = system_clock().monotonic();
+  const MonotonicTime deadline = now + timeout;
+  WEIR_TRY(stream_.keep_alive(now));
+  if (!transaction_ && !has_records_ && !awaits_last_commit_) {
+    WEIR_TRY(work_between_transactions(out, now));
+    now = system_clock().monotonic();
+  }
+  for (int count = 1; transaction_ || now < commit_due_; ++count) {
+    if (now >= deadline && count > 1) {
+      return false;
+    }
+    WEIR_TRY_ASSIGN(bool has_received, receive(out, Duration::zero()));
+    if (!has_received && (transaction_ || has_records_)) {
+      internal::pause_for(kReceivePause);
+      WEIR_TRY_ASSIGN(has_received, receive(out, Duration::zero()));
+    }
+    if (!has_received && !transaction_ && has_records_) {
+      break;
+    }
+    WEIR_TRY(has_received ? Status() : receive(out, deadline - now).status());
+    if (!has_received || !transaction_ || count % kMessagesPerClockRead == 0) {
+      now = system_clock().monotonic();
+    }
+  }
+  return true;
+}
+
+Result<bool> SlotReader::receive(ImportWriter& out, Duration wait) {
+  WEIR_TRY_ASSIGN(const StreamMessage* const message, stream_.next(wait));
+  WEIR_TRY(message != nullptr ? handle(*message, out) : Status());
+  return message != nullptr;
+}
+
+// Everything before `lsn` has been received.
+Status SlotReader::pass(Lsn lsn) {
+  if (awaits_last_commit_ && lsn > position_.last_commit.lsn) {
+    return discontinuity(
+        "the WAL lacks the last imported transaction, so the database was restored");
+  }
+  if (lsn > position_.lsn) {
+    position_.lsn = lsn;
+    commit_within(kIdleCommitInterval);
+  }
+  return {};
+}
+
+Status SlotReader::handle(const StreamMessage& message, ImportWriter& out) {
+  using Kind = StreamMessage::Kind;
+  switch (message.kind) {
+    case Kind::kKeepalive:
+      WEIR_TRY(transaction_ ? Status() : pass(message.lsn));
+      // A server that stops waits until everything that it has sent is confirmed.
+      if (message.wants_reply && !transaction_ && commit_due_ != MonotonicTime::max()) {
+        commit_within(Duration::zero());
+        return {};
+      }
+      return message.wants_reply ? stream_.reply() : Status();
+    case Kind::kBegin:
+      transaction_ = {message.lsn, message.time};
+      if (is_copying_) {
+        copier_.on_transaction(message.xid);
+      }
+      return {};
+    case Kind::kCommit:
+      awaits_last_commit_ = awaits_last_commit_ && transaction_ != position_.last_commit;
+      transaction_.reset();
+      return pass(message.lsn);
+    case Kind::kRelation:
+      changes_.describe(message);
+      catalog_due_ = std::min(catalog_due_, system_clock().monotonic() + kCatalogCheckDelay);
+      return {};
+    default:
+      break;
+  }
+  WEIR_TRY_ASSIGN(const bool has_effect,
+                  transaction_ && !awaits_last_commit_ ? apply(message, out) : false);
+  if (has_effect) {
+    position_.last_commit = *transaction_;
+    if (!std::exchange(has_records_, true)) {
+      commit_within(kBusyCommitInterval);
+    }
+  }
+  return {};
+}
+
+Result<bool> SlotReader::apply(const StreamMessage& message, ImportWriter& out) {
+  using Kind = StreamMessage::Kind;
+  const Timestamp time = commit_timestamp(transaction_->time);
+  switch (message.kind) {
+    case Kind::kInsert:
+    case Kind::kUpdate:
+    case Kind::kDelete:
+      return changes_.write(message, time, out);
+    case Kind::kTruncate:
+      return changes_.truncate(message, out);
+    case Kind::kMessage: {
+      const bool is_end = !end_mark_.empty() && message.content == end_mark_;
+      end_mark_.erase(0, is_end ? std::string::npos : 0);
+      WEIR_TRY_ASSIGN(const bool is_chunk, copier_.on_mark(message.content, tables_, out, time));
+      if (is_end || is_chunk) {
+        commit_within(Duration::zero());
+      }
+      return is_end || is_chunk;
+    }
+    default:
+      return false;
+  }
+}
+
+}  // namespace weir::importing

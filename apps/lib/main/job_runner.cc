@@ -1,0 +1,177 @@
+#include "apps/lib/main/job_runner.h"
+
+#include "apps/cli/export_types.h"
+#include "apps/lib/export/core/outage.h"
+
+#include <weir/runtime/internal/host_owned.h>
+#include <weir/runtime/internal/job_record.h>
+#include <weir/runtime/logger.h>
+
+#include <algorithm>
+
+namespace weir::main_program {
+namespace {
+
+using internal::JobRecord;
+
+bool is_export_alive(Backend& log, const std::string& group) {
+  const auto offsets = log.admin().group_offsets(group);
+  const auto record = offsets.ok() && !offsets->empty()
+                          ? JobRecord::decode(offsets->front().second.metadata)
+                          : std::nullopt;
+  return record && record->state <= JobRecord::State::kPaused &&
+         system_clock().now() - record->time < 4 * JobRecord::kHeartbeatMs;
+}
+
+}  // namespace
+
+JobRunner::JobRunner(std::vector<Job> jobs, const Topology& topology, const Options& options)
+    : jobs_(std::move(jobs)), follows_(options.follows) {
+  const internal::OutputTypes types = internal::output_types(topology);
+  for (Job& job : jobs_) {
+    ImportOptions& in = job.import_options;
+    ExportOptions& out = job.export_options;
+    in.follow = out.follow = options.follows;
+    in.stop = out.stop = stop_.get_token();
+    in.resync = in.resync || options.resyncs;
+    in.partitions = options.partitions.value_or(in.partitions);
+    in.on_progress = [this, name = in.name,
+                      own = std::move(in.on_progress)](const ImportProgress& progress) {
+      if (own) {
+        own(progress);
+      }
+      const MutexLock lock(mutex_);
+      if (!std::exchange(imports_[name], progress).has_started) {
+        bell_.ring();
+      }
+    };
+    if (const auto type = types.find(out.topic); type != types.end()) {
+      out.find_types = [known = cli::export_types_of(type->second, "_")] { return known; };
+    }
+  }
+}
+
+void JobRunner::launch(std::function<Status()> work) {
+  threads_.emplace_back([this, work = std::move(work)] {
+    const internal::UserCodeScope scope;
+    Status done;
+    try {
+      done = work();
+    } catch (const std::exception& thrown) {
+      done = Error(Errc::kHandlerThrew, std::string("a job threw: ") + thrown.what());
+    } catch (...) {
+      done = Error(Errc::kHandlerThrew, "a job threw an exception that is not a std::exception");
+    }
+    if (!done.ok()) {
+      const MutexLock lock(mutex_);
+      failure_ = failure_.ok() ? done : failure_;
+      stop();
+    }
+  });
+}
+
+bool JobRunner::have_imports_started() {
+  const MutexLock lock(mutex_);
+  return std::ranges::all_of(jobs_, [&imports = imports_](const Job& job) {
+    return job.source == nullptr || imports[job.import_options.name].has_started;
+  });
+}
+
+// An input that is missing must not be created before an import has had the chance.
+Status JobRunner::start_inputs(Backend& log, const std::vector<std::string>& inputs) {
+  for (const Job& job : jobs_) {
+    if (job.source != nullptr) {
+      launch([&log, &job] { return run_import(log, *job.source, job.import_options).status(); });
+    }
+  }
+  if (threads_.empty()) {
+    return {};
+  }
+  if (!follows_) {
+    threads_.clear();
+  }
+  const auto is_missing = [&log](const std::string& topic) {
+    return !log.admin().describe_topic(topic).ok();
+  };
+  while (!stop_.stop_requested() && !have_imports_started() &&
+         std::ranges::any_of(inputs, is_missing)) {
+    bell_.wait(std::chrono::seconds(1));
+  }
+  for (const std::string& input : inputs) {
+    const auto is_named_like_it = [&input](const Job& job) {
+      return job.source != nullptr && input.starts_with(job.import_options.name + ".");
+    };
+    if (!stop_.stop_requested() && std::ranges::any_of(jobs_, is_named_like_it) &&
+        is_missing(input)) {
+      WEIR_WARN("no import has created input topic {}; check its name and the publication", input);
+    }
+  }
+  return failure();
+}
+
+// Each instance that starts takes the export over. The others wait until it no longer reports.
+Status JobRunner::export_in_turn(Backend& log, const Job& job) const {
+  const ExportOptions& options = job.export_options;
+  const std::string group =
+      internal::export_group(options.topic, job.destination->location(options.topic));
+  while (true) {
+    const Status done = run_export(log, *job.destination, options).status();
+    const bool is_superseded = !done.ok() && (done.error().code() == Errc::kFenced ||
+                                              done.error().code() == Errc::kLocked);
+    if (!is_superseded || !follows_) {
+      return done;
+    }
+    exporting::wait_unless_stopped(std::chrono::milliseconds(JobRecord::kHeartbeatMs),
+                                   options.stop);
+    if (!is_export_alive(log, group) && !options.stop.stop_requested()) {
+      return done;  // the other export does not use this log
+    }
+    WEIR_WARN("another instance exports {}; this one waits until it has ended", options.topic);
+    while (!options.stop.stop_requested() && is_export_alive(log, group)) {
+      exporting::wait_unless_stopped(std::chrono::seconds(1), options.stop);
+    }
+  }
+}
+
+void JobRunner::launch_exports(Backend& log) {
+  for (const Job& job : jobs_) {
+    if (job.destination != nullptr) {
+      launch([this, &log, &job] { return export_in_turn(log, job); });
+    }
+  }
+}
+
+void JobRunner::start_outputs(Backend& log) {
+  if (follows_) {
+    launch_exports(log);
+  }
+}
+
+void JobRunner::collect_metrics(std::vector<MetricSample>& samples) {
+  const MutexLock lock(mutex_);
+  for (const auto& [name, progress] : imports_) {
+    add_import_metrics(name, progress, samples);
+  }
+}
+
+Status JobRunner::failure() {
+  const MutexLock lock(mutex_);
+  return failure_;
+}
+
+void JobRunner::stop() {
+  stop_.request_stop();
+  bell_.ring();
+}
+
+Status JobRunner::finish(Backend& log, bool has_ended) {
+  if (has_ended && !follows_) {
+    launch_exports(log);
+  } else {
+    stop();
+  }
+  threads_.clear();
+  return failure();
+}
+
+}  // namespace weir::main_program
