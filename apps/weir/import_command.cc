@@ -103,6 +103,15 @@ Status import_into(LogHandle& log, const CommonOptions& common, const ImportComm
   return status;
 }
 
+Status drop_slot(LogHandle& log, const CommonOptions& common, const std::string& name,
+                 ImportSource& source) {
+  WEIR_TRY(drop_import(log.backend(), source, name));
+  if (common.format == Format::kText && !common.quiet) {
+    Output().line(fmt::format("retired import {}; its topics remain", name));
+  }
+  return {};
+}
+
 int import_database(const CommonOptions& common, const ImportCommandOptions& command) {
   // The arguments are not repeated, because a misplaced connection string can hold a password.
   if (!command.misplaced.empty() || command.postgres.connection.empty()) {
@@ -116,7 +125,7 @@ int import_database(const CommonOptions& common, const ImportCommandOptions& com
   const std::unique_ptr<ImportSource> source = make_postgres_source(std::move(postgres));
   return with_log_for_transfer(
       common, command.drops ? Access::kWrite : Access::kCreate, [&](LogHandle& log) {
-        return command.drops ? drop_import(log.backend(), *source, command.import.name)
+        return command.drops ? drop_slot(log, common, command.import.name, *source)
                              : import_into(log, common, command, *source);
       });
 }

@@ -48,6 +48,7 @@ class Slot(ImportCase):
         self.sql("UPDATE t SET n = 0")
         self.wait_for_rows(second)
         self.stop(second)
+        self.assertIn("If another one does", self.run_import("--drop", connection="postgres", code=3))
         self.run_import("--drop")
         self.assertEqual(self.slots(), [])
 

@@ -152,8 +152,12 @@ class SchemaChanges(ImportCase):
         self.sql("ALTER TABLE t RENAME id TO number")
         for options in ((), ("--resync",)):
             self.assertIn("delete topic shop.public.t", self.run_import(*options, code=2))
+        self.sql("ALTER TABLE t RENAME number TO id")
+        self.assert_imports()
+        self.sql("ALTER TABLE t RENAME id TO number")
         self.weir("topic", "delete", "shop.public.t")
-        self.assert_imports("--resync")
+        self.assertIn("weir app reset", self.run_import(code=1))
+        self.assertIn("its readers keep rows", self.assert_imports("--resync"))
         self.assertEqual(len(self.slots()), 1)
 
 

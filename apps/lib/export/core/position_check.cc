@@ -58,7 +58,7 @@ Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition
       return Error(Errc::kOffsetOutOfRange,
                    problem +
                        "; export to a new destination, or add all of this topic to the existing "
-                       "data with --accept-new-topic");
+                       "data with --accept-new-topic, which keeps the rows that the topic lacks");
     }
     WEIR_WARN("{}; exporting the topic from its start", problem);
   }

@@ -129,12 +129,12 @@ class ImportRun {
                                         .transactional_id = "weir-import/" + options_.name,
                                         .transaction_timeout = options_.transaction_timeout}));
     WEIR_TRY_ASSIGN(auto stored, ImportRecord::load(log_, options_.name, OpenTransactions::kAwait));
-    if (stored && resyncs_) {
-      WEIR_TRY_ASSIGN(const bool is_restored, stored->is_restored(log_.admin(), options_.name));
-      WEIR_TRY(source_.release(stored->position, is_restored));
-      stored.reset();
-    }
     writer_.emplace(log_, options_, std::move(fenced), stored.value_or(ImportRecord()).topics);
+    if (stored && resyncs_) {
+      WEIR_TRY(source_.start_over(stored->position));
+      writer_->start_over();
+      replaced_ = std::exchange(stored, std::nullopt);
+    }
     WEIR_TRY(writer_->open_topic(place.topic, {}).status());
     return source_.open(options_.name, stored ? std::optional(stored->position) : std::nullopt);
   }
@@ -165,7 +165,20 @@ class ImportRun {
     return {};
   }
 
+  // A resynchronization that the source refuses leaves the earlier position usable.
+  Status release_replaced() {
+    WEIR_TRY_ASSIGN(const bool is_restored, replaced_->is_restored(log_.admin(), options_.name));
+    Status released = source_.release(replaced_->position, is_restored);
+    replaced_.reset();
+    if (!released.ok() && released.error().code() == Errc::kNotFound) {
+      WEIR_WARN("{}", released.error().message());
+      return {};
+    }
+    return released;
+  }
+
   Status commit(const std::string& position) {
+    WEIR_TRY(replaced_ ? release_replaced() : Status());
     WEIR_TRY_ASSIGN(const std::uint64_t records, writer_->commit(position));
     progress_.imported += records;
     resyncs_ = false;
@@ -181,6 +194,7 @@ class ImportRun {
   ImportReporter reporter_;
   exporting::Outage outage_;
   std::optional<TopicWriter> writer_;
+  std::optional<ImportRecord> replaced_;  // by a resynchronization, until its first commit
   ImportProgress progress_;
   ImportSource::Use use_ = ImportSource::Use::kUnknown;
   bool resyncs_;
@@ -239,7 +253,13 @@ Status drop_import(Backend& log, ImportSource& source, const std::string& name) 
   if (use == ImportSource::Use::kTaken) {
     return Error(Errc::kLocked, fmt::format("import {} is running; stop it first", name));
   }
-  WEIR_TRY(source.release(stored->position, is_restored));
+  if (Status released = source.release(stored->position, is_restored); !released.ok()) {
+    const Error& error = released.error();
+    return error.code() != Errc::kNotFound
+               ? error
+               : Error(error.code(), fmt::format("{} If it is gone, run `weir group delete {}`",
+                                                 error.message(), internal::import_group(name)));
+  }
   log.admin().delete_group(internal::import_group(name)).ignore("it may not exist");
   return {};
 }

@@ -5,6 +5,7 @@
 
 #include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/json_text.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
@@ -14,11 +15,20 @@
 
 namespace weir::importing {
 
+namespace {
+
+// A new topic has no tombstones for the rows that were deleted meanwhile.
+constexpr std::string_view kResetReaders =
+    "reset the applications that read it with `weir app reset`, and export it and their results "
+    "to new tables";
+
+}  // namespace
+
 Error TopicWriter::lost(const std::string& name, std::string_view how) const {
   return {Errc::kOffsetOutOfRange,
           fmt::format("topic {} {}, so it may lack records that import {} has written; start the "
-                      "import once with --resync",
-                      name, how, options_.name)};
+                      "import once with --resync. Unless they were restored with it, {}",
+                      name, how, options_.name, kResetReaders)};
 }
 
 Status TopicWriter::check_origin(const std::string& name, const Result<TopicDescription>& found) {
@@ -74,6 +84,11 @@ Result<bool> TopicWriter::open_topic(const std::string& topic, const TopicConfig
   if (offsets < origin.records) {
     return lost(topic, "was recreated or truncated");
   }
+  if (const auto former = former_.extract(topic);
+      !former.empty() && former.mapped().records > 0 && offsets == 0) {
+    WEIR_WARN("topic {} is new, so its readers keep rows that the source no longer has; {}", topic,
+              kResetReaders);
+  }
   topics_.insert_or_assign(topic, Topic{sink, &origin});
   return offsets > 0;
 }
@@ -119,7 +134,7 @@ Result<std::vector<Offset>> TopicWriter::end_offsets(const std::string& topic) {
 
 Result<std::optional<std::uint32_t>> TopicWriter::sweep(const std::string& topic,
                                                         std::span<const Offset> ends,
-                                                        std::uint32_t part) {
+                                                        std::uint32_t part, Timestamp time) {
   if (uncommitted_ > 0) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} cannot be swept while records are uncommitted; return a "
@@ -130,7 +145,7 @@ Result<std::optional<std::uint32_t>> TopicWriter::sweep(const std::string& topic
   StaleKeys stale(part);
   WEIR_TRY(stale.find(log_, topic, ends, now));
   for (const std::string& key : stale.keys()) {
-    WEIR_TRY(write(topic, {ByteView(key), {}, kNoTimestamp, {}}));
+    WEIR_TRY(write(topic, {ByteView(key), {}, time, {}}));
   }
   return stale.next_part();
 }

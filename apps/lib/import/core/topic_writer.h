@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <utility>
 
 namespace weir::importing {
 
@@ -24,8 +25,10 @@ class TopicWriter final : public ImportWriter {
   Status write(const std::string& topic, const RecordRef& record) override;
   Result<std::vector<Offset>> end_offsets(const std::string& topic) override;
   Result<std::optional<std::uint32_t>> sweep(const std::string& topic, std::span<const Offset> ends,
-                                             std::uint32_t part) override;
+                                             std::uint32_t part, Timestamp time) override;
 
+  // Accepts that the known topics have lost records. Call it before any is opened.
+  void start_over() { former_ = std::exchange(record_.topics, {}); }
   // Returns the number of records.
   Result<std::uint64_t> commit(std::string position);
   // Errors: kOffsetOutOfRange if an open topic was recreated or restored.
@@ -48,6 +51,7 @@ class TopicWriter final : public ImportWriter {
   const ImportOptions& options_;
   const std::unique_ptr<FencedWriter> writer_;
   ImportRecord record_;
+  std::map<std::string, TopicOrigin> former_;
   std::map<std::string, Topic> topics_;
   std::uint64_t uncommitted_ = 0;
   MonotonicTime began_at_{};  // of the first uncommitted record

@@ -11,14 +11,17 @@ namespace {
 // Names appear only inside statements, where the server quotes them.
 constexpr const char* kServerNeeds = R"sql(
 SELECT need FROM (SELECT) one LEFT JOIN pg_publication p ON p.pubname = $1, LATERAL (VALUES
-  (current_setting('wal_level') <> 'logical', 'ALTER SYSTEM SET wal_level = logical;  -- then restart the server'),
+  (current_setting('wal_level') <> 'logical', 'ALTER SYSTEM SET wal_level = logical;  /* then restart the server */'),
   (NOT EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND (rolsuper OR rolreplication)
                OR rolname = 'rds_replication' AND pg_has_role(oid, 'USAGE')),
    format('ALTER ROLE %I REPLICATION;', current_user)),
   (p.oid IS NULL, format('CREATE PUBLICATION %I FOR TABLE ... WITH (publish_via_partition_root);'
-                         '  -- each table needs a primary key and REPLICA IDENTITY FULL', $1)),
+                         '  /* each table needs a primary key and REPLICA IDENTITY FULL.'
+                         ' Or choose an existing publication: %s */', $1,
+                         (SELECT coalesce(string_agg(regexp_replace(pubname, '[^[:alnum:]_-]', '?', 'g'), ', '), 'none')
+                          FROM pg_publication))),
   (p.oid IS NOT NULL AND NOT EXISTS (SELECT FROM pg_publication_tables WHERE pubname = $1),
-   format('ALTER PUBLICATION %I ADD TABLE ...;  -- it has no tables', $1)),
+   format('ALTER PUBLICATION %I ADD TABLE ...;  /* it has no tables */', $1)),
   (NOT (pubinsert AND pubupdate AND pubdelete AND pubtruncate),
    format('ALTER PUBLICATION %I SET (publish = ''insert, update, delete, truncate'');', $1)),
   (p.oid IS NOT NULL AND NOT pubviaroot AND EXISTS (SELECT FROM pg_get_publication_tables(p.pubname::text) t
@@ -30,7 +33,7 @@ constexpr const char* kTableNeeds = R"sql(
   SELECT need FROM pg_class root, LATERAL (VALUES
     (i.indrelid IS NULL, format('ALTER TABLE %s ADD PRIMARY KEY (...);', name)),
     (NOT i.indimmediate OR key.is_generated,
-     format('ALTER TABLE %s DROP CONSTRAINT %I, ADD PRIMARY KEY (...);  -- not deferrable and not generated',
+     format('ALTER TABLE %s DROP CONSTRAINT %I, ADD PRIMARY KEY (...);  /* not deferrable and not generated */',
             name, (SELECT coalesce(max(conname::text), '') FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'))),
     (NOT has_schema_privilege(root.relnamespace, 'USAGE'),
      format('GRANT USAGE ON SCHEMA %s TO %I;', root.relnamespace::regnamespace, current_user)),
@@ -40,9 +43,9 @@ constexpr const char* kTableNeeds = R"sql(
     (to_jsonb(p) ->> 'pubgencols' = 'n' AND columns.generated IS NOT NULL,
      format('ALTER PUBLICATION %I SET (publish_generated_columns = stored);', p.pubname)),
     (columns.has_virtual,
-     format('ALTER PUBLICATION %I DROP TABLE %s;  -- or replace its virtual generated columns', p.pubname, name)),
+     format('ALTER PUBLICATION %I DROP TABLE %s;  /* or replace its virtual generated columns */', p.pubname, name)),
     (to_jsonb(r) ->> 'prattrs' IS NOT NULL,
-     format('ALTER PUBLICATION %1$I DROP TABLE %2$s; ALTER PUBLICATION %1$I ADD TABLE %2$s;  -- without a column list',
+     format('ALTER PUBLICATION %1$I DROP TABLE %2$s; ALTER PUBLICATION %1$I ADD TABLE %2$s;  /* without a column list */',
             p.pubname, name))
   ) needs (is_missing, need)
   WHERE root.oid = coalesce(CASE WHEN NOT p.pubviaroot THEN pg_partition_root(c.oid)::oid END, c.oid) AND is_missing
@@ -182,6 +185,14 @@ Result<std::vector<PublishedTable>> read_publication(Connection& sql,
                  "the database is not ready for an import; as an administrator, run:" + needs);
   }
   return tables;
+}
+
+Error as_outage(const Error& unprepared) {
+  std::string line = unprepared.message();
+  for (std::size_t at = 0; (at = line.find("\n  ", at)) != std::string::npos;) {
+    line.erase(at, 2);
+  }
+  return {Errc::kUnavailable, line};
 }
 
 Result<std::vector<SourceColumn>> read_columns(Connection& sql, std::uint32_t table) {

@@ -38,6 +38,9 @@ struct PublishedTable {
 Result<std::vector<PublishedTable>> read_publication(Connection& sql,
                                                      const std::string& publication);
 
+// That error for an import that is running: a new table may be prepared a moment later.
+Error as_outage(const Error& unprepared);
+
 // The columns that the stream has for a table.
 Result<std::vector<SourceColumn>> read_columns(Connection& sql, std::uint32_t table);
 

@@ -31,17 +31,20 @@ class PostgresSource final : public ImportSource {
   Status open(const std::string& import_name, const MaybePosition& stored) override {
     WEIR_TRY_ASSIGN(position_, stored ? SourcePosition::decode(*stored) : fresh_);
     WEIR_TRY_ASSIGN(sql_, connect(Connection::Purpose::kImport));
+    if (position_.lsn != 0) {
+      WEIR_TRY_ASSIGN(replication_, connect(Connection::Purpose::kReplication));
+      WEIR_TRY(check_continuity(*sql_, *replication_, position_).status());
+    }
     auto published = read_publication(*sql_, options_.publication);
     if (!published.ok()) {
-      // A table that is added to a running import may be prepared a moment later.
-      return has_run_ ? Error(Errc::kUnavailable, published.error().message()) : published.error();
+      return has_run_ ? as_outage(published.error()) : published.error();
     }
     published_ = *std::move(published);
-    WEIR_TRY_ASSIGN(replication_, connect(Connection::Purpose::kReplication));
+    if (position_.lsn == 0) {
+      WEIR_TRY_ASSIGN(replication_, connect(Connection::Purpose::kReplication));
+    }
     if (!stored) {
       position_.slot = new_slot_name(import_name);
-    } else if (position_.lsn != 0) {
-      WEIR_TRY(check_continuity(*sql_, *replication_, position_).status());
     }
     tables_.emplace(import_name, position_);
     return {};
@@ -71,7 +74,6 @@ class PostgresSource final : public ImportSource {
   std::optional<std::uint64_t> retained_bytes() const override { return retained_bytes_; }
 
   Status confirm(const std::string& /*position*/) override {
-    retained_bytes_ = retained_bytes_.value_or(0);
     return reader_ ? reader_->confirm() : Status();
   }
 
@@ -88,17 +90,24 @@ class PostgresSource final : public ImportSource {
 
   Result<Use> use_of(const std::string& stored) override {
     WEIR_TRY_ASSIGN(const SourcePosition position, SourcePosition::decode(stored));
+    retained_bytes_ = retained_bytes_.value_or(0);
     WEIR_TRY_ASSIGN(sql_, sql_ ? std::move(sql_) : connect(Connection::Purpose::kImport));
     WEIR_TRY_ASSIGN(const auto slot, SlotState::of(*sql_, position.slot));
     return slot && slot->reader != 0 ? Use::kTaken : Use::kFree;
   }
 
-  // The next open() without a position knows which topics are this import's, and their keys.
-  Status release(const std::string& stored, bool is_restored) override {
+  // The new position knows which topics are this import's, and their keys.
+  Status start_over(const std::string& stored) override {
     WEIR_TRY_ASSIGN(const SourcePosition position, SourcePosition::decode(stored));
     for (const auto& [topic, table] : position.tables) {
       fresh_.tables[topic].key_types = table.key_types;
     }
+    retained_bytes_ = retained_bytes_.value_or(0);
+    return {};
+  }
+
+  Status release(const std::string& stored, bool is_restored) override {
+    WEIR_TRY_ASSIGN(const SourcePosition position, SourcePosition::decode(stored));
     WEIR_TRY_ASSIGN(const auto sql, connect(Connection::Purpose::kImport));
     return release_slot(*sql, position, is_restored);
   }

@@ -131,8 +131,10 @@ Status release_slot(Connection& sql, const SourcePosition& position, bool is_res
         "the slot fills the database's disk until you run: {}",
         drop);
   } else if (position.lsn != 0) {
-    WEIR_WARN("this database does not have the earlier slot. If another one does, run there: {}",
-              drop);
+    return Error(
+        Errc::kNotFound,
+        "this database does not have the import's earlier slot. If another one does, run there: " +
+            drop);
   }
   return {};
 }

@@ -42,7 +42,7 @@ Result<Continuation> check_continuity(Connection& sql, Connection& replication,
                                       const SourcePosition& position);
 Error discontinuity(const std::string& cause);
 
-// Drops the slot, unless another log may need it.
+// Drops the slot, unless another log may need it. Errors: kNotFound.
 Status release_slot(Connection& sql, const SourcePosition& position, bool is_restored);
 
 // Describes the oldest transactions that are open, for a warning.

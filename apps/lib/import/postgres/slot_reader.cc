@@ -44,6 +44,7 @@ Status SlotReader::start() {
                              position_.slot));
   }
   WEIR_TRY(started);
+  time_ = position_.last_commit.time;
   position_.timeline = before.timeline;
   position_.lsn = slot->confirmed;
   awaits_last_commit_ = position_.last_commit.lsn >= slot->confirmed;
@@ -73,7 +74,7 @@ Status SlotReader::check_catalog(ImportWriter& out, MonotonicTime now) {
   retained_bytes_ = slot ? slot->retained_bytes : 0;
   auto published = read_publication(ports_.sql, ports_.options.publication);
   if (!published.ok()) {
-    return Error(Errc::kUnavailable, published.error().message());  // the next attempt decides
+    return as_outage(published.error());
   }
   WEIR_TRY_ASSIGN(const TableSet::Update update, tables_.update(*std::move(published), out));
   changes_.forget_encoders();
@@ -90,7 +91,8 @@ Status SlotReader::check_catalog(ImportWriter& out, MonotonicTime now) {
 
 Status SlotReader::sweep(const ImportedTable& table, ImportWriter& out) {
   std::optional<TablePosition::Sweep>& sweep = table.position->sweep;
-  WEIR_TRY_ASSIGN(const auto next, out.sweep(table.topic, sweep->ends, sweep->part));
+  WEIR_TRY_ASSIGN(const auto next,
+                  out.sweep(table.topic, sweep->ends, sweep->part, commit_timestamp(time_)));
   sweep->part = next.value_or(0);
   if (!next) {
     sweep.reset();
@@ -177,6 +179,7 @@ Status SlotReader::handle(const StreamMessage& message, ImportWriter& out) {
       return message.wants_reply ? stream_.reply() : Status();
     case Kind::kBegin:
       transaction_ = {message.lsn, message.time};
+      time_ = std::max(time_, message.time);
       if (is_copying_) {
         copier_.on_transaction(message.xid);
       }
@@ -205,7 +208,7 @@ Status SlotReader::handle(const StreamMessage& message, ImportWriter& out) {
 
 Result<bool> SlotReader::apply(const StreamMessage& message, ImportWriter& out) {
   using Kind = StreamMessage::Kind;
-  const Timestamp time = commit_timestamp(transaction_->time);
+  const Timestamp time = commit_timestamp(time_);
   switch (message.kind) {
     case Kind::kInsert:
     case Kind::kUpdate:

@@ -61,6 +61,7 @@ class SlotReader {
 
   bool awaits_last_commit_ = false;  // it comes again, and proves that the history is the same
   std::optional<SourcePosition::Commit> transaction_;  // the one that is being received
+  std::int64_t time_ = 0;  // the latest of a commit; concurrent ones are not in the order of time
   bool is_copying_ = true;
   bool has_records_ = false;  // or any other change of the position that an idle stream commits
   MonotonicTime commit_due_ = MonotonicTime::max();

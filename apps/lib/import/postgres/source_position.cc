@@ -89,7 +89,7 @@ TableDigest TableDigest::of(const PublishedTable& table) {
 // which alter no column.
 std::string_view TableDigest::silent_change(const PublishedTable& now) const {
   if (membership != FactsDigest::of({&now.membership, 1})) {
-    return "it was replaced or rewritten, or its publication has changed";
+    return "it was replaced, truncated or rewritten, or its publication has changed";
   }
   if (!columns.is_start_of(now.columns) ||
       (storage != now.storage && column_versions != FactsDigest::of(now.column_versions))) {

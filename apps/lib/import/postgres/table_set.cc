@@ -67,7 +67,7 @@ Status TableSet::open_topic(const std::string& topic, const PublishedTable& tabl
     return Error(
         Errc::kInvalidConfig,
         fmt::format("the primary key of table {} has changed from ({}) to ({}); undo that, "
-                    "or delete topic {}, reset its readers, and start the import once with "
+                    "or delete topic {} and start the import once with "
                     "--resync",
                     json_string(table.text()), known->second.key_types, table.key_types, topic));
   }

@@ -30,13 +30,14 @@ class ImportWriter {
   virtual Status write(const std::string& topic, const RecordRef& record) = 0;
   /// Returns the offset after the last written record of each partition.
   virtual Result<std::vector<Offset>> end_offsets(const std::string& topic) = 0;
-  /// Writes a tombstone for each key whose last record is a value before `ends`. One call handles as
-  /// many keys as fit into 32 MiB. Pass 0 as `part`, and then the result until it is `std::nullopt`.
+  /// Writes a tombstone with this `time` for each key whose last record is a value before `ends`.
+  /// One call handles as many keys as fit into 32 MiB. Pass 0 as `part`, and then the result until
+  /// it is `std::nullopt`.
   ///
   /// Requires: Nothing was written since the last position.
   virtual Result<std::optional<std::uint32_t>> sweep(const std::string& topic,
                                                      std::span<const Offset> ends,
-                                                     std::uint32_t part) = 0;
+                                                     std::uint32_t part, Timestamp time) = 0;
 };
 
 /// A system that can be read again from a position.
@@ -74,8 +75,13 @@ class ImportSource {
   virtual void close() {}
   /// Returns whether another import is reading from the position. It is called before `open()`.
   virtual Result<Use> use_of(const std::string& /*position*/) { return Use::kUnknown; }
+  /// Tells the position that a resynchronization replaces. It is called before `open()`, and
+  /// `release()` before the first new position is committed.
+  virtual Status start_over(const std::string& /*position*/) { return {}; }
   /// Stops keeping data for a position that will never be used again. If `is_restored`, the log is
   /// a copy, whose original may still need that data.
+  ///
+  /// Errors: `kNotFound` if the data is not here, which does not end a resynchronization.
   virtual Status release(const std::string& /*position*/, bool /*is_restored*/) { return {}; }
   /// Returns how much data the source keeps only for this import, if it does.
   virtual std::optional<std::uint64_t> retained_bytes() const { return std::nullopt; }
