@@ -34,7 +34,8 @@ constexpr const char* kTableNeeds = R"sql(
     (i.indrelid IS NULL, format('ALTER TABLE %s ADD PRIMARY KEY (...);', name)),
     (NOT i.indimmediate OR key.is_generated,
      format('ALTER TABLE %s DROP CONSTRAINT %I, ADD PRIMARY KEY (...);  /* not deferrable and not generated */',
-            name, (SELECT coalesce(max(conname::text), '') FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'))),
+            name, (SELECT coalesce(max(conname::text), '') FROM pg_constraint
+                   WHERE conrelid = c.oid AND contype = 'p'))),
     (NOT has_schema_privilege(root.relnamespace, 'USAGE'),
      format('GRANT USAGE ON SCHEMA %s TO %I;', root.relnamespace::regnamespace, current_user)),
     (NOT has_table_privilege(root.oid, 'SELECT'),
@@ -45,7 +46,7 @@ constexpr const char* kTableNeeds = R"sql(
     (columns.has_virtual,
      format('ALTER PUBLICATION %I DROP TABLE %s;  /* or replace its virtual generated columns */', p.pubname, name)),
     (to_jsonb(r) ->> 'prattrs' IS NOT NULL,
-     format('ALTER PUBLICATION %1$I DROP TABLE %2$s; ALTER PUBLICATION %1$I ADD TABLE %2$s;  /* without a column list */',
+     format('ALTER PUBLICATION %1$I DROP TABLE %2$s; ALTER PUBLICATION %1$I ADD TABLE %2$s;  /* all columns */',
             p.pubname, name))
   ) needs (is_missing, need)
   WHERE root.oid = coalesce(CASE WHEN NOT p.pubviaroot THEN pg_partition_root(c.oid)::oid END, c.oid) AND is_missing
