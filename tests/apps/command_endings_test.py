@@ -35,6 +35,7 @@ REMOTE = {
     "consume": "t", "dlq discard": "t", "dlq list": "t", "dlq redrive": "t --execute",
     "dlq show": "t --partition 0 --offset 0", "export": "t --to-dir out", "group delete": "g", "group describe": "g",
     "group list": "", "group reset": "g --topic t --to-earliest", "mirror": "t --to-data copy",
+    "import": "i --from-postgres host={data}/no-database",
     "produce": "t {lines} --config delivery.timeout.ms={timeout}",
     "replay": "--from-dir {data}/log --topic t --to t", "schema check": "s {schema}",
     "schema get": "s", "schema list": "", "schema register": "s {schema}", "session list": "", "session show": "k",

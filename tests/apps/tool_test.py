@@ -18,8 +18,9 @@ USAGE, NOT_FOUND = 2, 3
 SERVER_COMMANDS = {("serve",), ("user", "add"), ("user", "delete"), ("user", "list")}  # see serve_test.py
 CLUSTER_COMMANDS = {("cluster", verb)
                     for verb in ("status", "elect", "reassign", "rebalance", "recover", "remove-node")}
-# See tests/export and tests/registry.
-COMPONENT_COMMANDS = {("export",), ("console",), *(("schema", verb) for verb in ("list", "get", "register", "check"))}
+# See tests/export, tests/import and tests/registry.
+COMPONENT_COMMANDS = {("export",), ("import",), ("console",),
+                      *(("schema", verb) for verb in ("list", "get", "register", "check"))}
 
 
 class Verb:

@@ -60,7 +60,8 @@ class ImportRun {
     return {};
   }
 
-  // The next attempt explains a missing topic. A source that knows its reader keeps two imports from fencing each other in turn.
+  // The next attempt explains a missing topic. A source that knows its reader keeps two imports
+  // from fencing each other in turn.
   bool can_repeat(Errc code) const {
     return is_retriable(code) || code == Errc::kInvalidTxnState || code == Errc::kUnknownTopic ||
            (use_ != ImportSource::Use::kUnknown &&
