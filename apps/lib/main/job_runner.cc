@@ -71,9 +71,9 @@ void JobRunner::launch(std::function<Status()> work) {
 }
 
 bool JobRunner::have_imports_started() {
-  const MutexLock lock(mutex_);
-  return std::ranges::all_of(jobs_, [&imports = imports_](const Job& job) {
-    return job.source == nullptr || imports[job.import_options.name].has_started;
+  return std::ranges::all_of(jobs_, [this](const Job& job) {
+    const MutexLock lock(mutex_);
+    return job.source == nullptr || imports_[job.import_options.name].has_started;
   });
 }
 

@@ -139,6 +139,15 @@ std::vector<MetadataResponse::Topic> requested_topics(const protocol::MetadataRe
   return topics;
 }
 
+std::vector<MetadataResponse::Topic> topics_named(const std::set<std::string>& names) {
+  std::vector<MetadataResponse::Topic> topics;
+  topics.reserve(names.size());
+  for (const std::string& name : names) {
+    topics.push_back({.name = name});
+  }
+  return topics;
+}
+
 }  // namespace
 
 // Kafka would create the topic, so its clients retry without an error.
@@ -149,8 +158,9 @@ void MetadataHandler::note_missing(const std::string& topic) const {
   if (missing_.size() >= kMissingTopicsMax && !missing_.contains(topic)) {
     return;
   }
-  if (int& requests = missing_[topic];
-      requests < kRequestsBeforeWarning && ++requests == kRequestsBeforeWarning) {
+  int& requests = missing_[topic];
+  requests = std::min(requests, kRequestsBeforeWarning) + 1;
+  if (requests == kRequestsBeforeWarning) {
     WEIR_WARN(
         "clients keep asking to create a topic on first use; create it, or set "
         "auto.create.topics.enable=true topic={}",
@@ -176,13 +186,8 @@ void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& c
   if (request.include_cluster_authorized_operations) {
     response.cluster_authorized_operations = call.access.allowed_cluster_operations();
   }
-  if (asks_all) {
-    for (const std::string& name : visible_topic_names(mode_, call.access)) {
-      response.topics.push_back({.name = name});
-    }
-  } else {
-    response.topics = requested_topics(request);
-  }
+  response.topics =
+      asks_all ? topics_named(visible_topic_names(mode_, call.access)) : requested_topics(request);
   const bool may_create =
       !asks_all && options_.auto_create_topics && request.allow_auto_topic_creation;
   std::int64_t creations_left = std::clamp<std::int64_t>(

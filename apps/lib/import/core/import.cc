@@ -38,7 +38,9 @@ class ImportRun {
       reporter_.report(outcome.ok() ? ended : State::kFailed,
                        outcome.ok() ? "" : outcome.error().message());
     }
-    WEIR_TRY(outcome);
+    if (!outcome.ok()) {
+      return outcome.error();
+    }
     return progress_;
   }
 

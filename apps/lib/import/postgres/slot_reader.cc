@@ -29,12 +29,12 @@ Timestamp commit_timestamp(std::int64_t time) {
 Status SlotReader::start() {
   WEIR_TRY_ASSIGN(const Continuation before,
                   check_continuity(ports_.sql, ports_.replication, position_));
-  const Status started =
+  Status started =
       stream_.start(position_.slot, ports_.options.publication, position_.last_commit.lsn);
   // Only a slot that this connection holds cannot move any more.
   WEIR_TRY_ASSIGN(const auto slot, SlotState::of(ports_.sql, position_.slot));
-  if (before.slot.reader == 0 && (!slot || slot->reader == 0)) {
-    WEIR_TRY(started);
+  if (!started.ok() && before.slot.reader == 0 && (!slot || slot->reader == 0)) {
+    return started;
   }
   if (!slot || slot->reader != ports_.replication.server_process() ||
       slot->confirmed != before.slot.confirmed) {
@@ -43,7 +43,7 @@ Status SlotReader::start() {
                              "servers; connect without a pooler",
                              position_.slot));
   }
-  WEIR_TRY(started);
+  WEIR_TRY(std::move(started));
   time_ = position_.last_commit.time;
   position_.timeline = before.timeline;
   position_.lsn = slot->confirmed;
@@ -90,7 +90,7 @@ Status SlotReader::check_catalog(ImportWriter& out, MonotonicTime now) {
 }
 
 Status SlotReader::sweep(const ImportedTable& table, ImportWriter& out) {
-  std::optional<TablePosition::Sweep>& sweep = table.position->sweep;
+  std::optional<TableSweep>& sweep = table.position->sweep;
   WEIR_TRY_ASSIGN(const auto next,
                   out.sweep(table.topic, sweep->ends, sweep->part, commit_timestamp(time_)));
   sweep->part = next.value_or(0);

@@ -39,13 +39,13 @@ struct TableDigest {
   FactsDigest partitions;
 };
 
-struct TablePosition {
-  // The stale rows that a sweep must still delete.
-  struct Sweep {
-    std::vector<Offset> ends = {};  // empty until a copy of the whole table begins
-    std::uint32_t part = 0;
-  };
+// The stale rows that a sweep must still delete.
+struct TableSweep {
+  std::vector<Offset> ends;  // empty until a copy of the whole table begins
+  std::uint32_t part = 0;
+};
 
+struct TablePosition {
   // Starts a copy of the whole table, and keeps the topic's rows until it has ended.
   void copy_again() {
     copies_from = 0;
@@ -59,7 +59,7 @@ struct TablePosition {
   // counted from 1.
   std::optional<std::size_t> copies_from;
   std::vector<std::string> cursor;  // the last key that was copied
-  std::optional<Sweep> sweep;
+  std::optional<TableSweep> sweep;
   // Partitions whose rows were streamed since the catalog was compared, and which it did not have.
   std::vector<std::uint32_t> unknown_partitions;
 };

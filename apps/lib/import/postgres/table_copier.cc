@@ -111,8 +111,7 @@ Result<bool> TableCopier::step(const ImportedTable& table, ImportWriter& out, Mo
     WEIR_TRY(warn_of_delay(table, now));
     return true;
   }
-  const Error error =
-      Error(read.error()).with_context("copy table " + json_string(table.catalog.text()));
+  Error error = Error(read.error()).with_context("copy table " + json_string(table.catalog.text()));
   if (!sql_.execute("ROLLBACK").ok() ||
       (++failures_ >= kChunkFailuresMax && !is_retriable(error.code()))) {
     return error;

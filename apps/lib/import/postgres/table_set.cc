@@ -76,7 +76,7 @@ Status TableSet::open_topic(const std::string& topic, const PublishedTable& tabl
     position.digest = {};
   }
   if (position.digest == TableDigest()) {
-    position.sweep = has_records ? std::optional(TablePosition::Sweep()) : std::nullopt;
+    position.sweep = has_records ? std::optional(TableSweep()) : std::nullopt;
     if (!table.generated.empty()) {
       WEIR_WARN("PostgreSQL does not replicate generated columns, so topic {} lacks {}", topic,
                 json_string(table.generated));
