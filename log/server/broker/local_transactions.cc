@@ -1,9 +1,11 @@
 #include "log/server/broker/local_transactions.h"
 
 #include "log/cluster/node/cluster_node.h"
+#include "log/directory/directory_coordinators.h"
 #include "log/directory/directory_groups.h"
 #include "log/directory/log_directory.h"
 #include "log/server/broker/wire_errors.h"
+#include "log/storage/partition/await.h"
 
 #include <array>
 #include <utility>
@@ -40,11 +42,12 @@ class LocalTransactions final : public TransactionApi {
 
   void add_partitions(const TransactionalClient& client, std::vector<TopicPartition> partitions,
                       Done<> done) override {
-    done(add({.transactional_id = client.transactional_id,
-              .producer = client.producer,
-              .partitions = std::move(partitions),
-              .client_version = 0,
-              .connection = client.connection}));
+    const ErrorCode code = add({.transactional_id = client.transactional_id,
+                                .producer = client.producer,
+                                .partitions = std::move(partitions),
+                                .client_version = 0,
+                                .connection = client.connection});
+    done(code == error::kNone ? await_durable(kTransactionTopic, client.transactional_id) : code);
   }
 
   void add_offsets(const TransactionalClient& client, const std::string& group,
@@ -57,7 +60,8 @@ class LocalTransactions final : public TransactionApi {
   }
 
   void commit_offsets(TransactionalCommit commit, Done<> done) override {
-    done(append_offsets(commit));
+    const ErrorCode code = append_offsets(commit);
+    done(code == error::kNone ? await_durable(kOffsetsTopic, commit.who.group) : code);
   }
 
   void end(const TransactionalClient& client, bool commit, std::int16_t client_version,
@@ -96,6 +100,18 @@ class LocalTransactions final : public TransactionApi {
   }
 
  private:
+  // Waits for the partition of `topic` that holds `key`. An in-process producer need not, because
+  // a crash ends its transaction. A remote one commits it after the recovery, and repeats no
+  // request that was acknowledged.
+  ErrorCode await_durable(std::string_view topic, const std::string& key) {
+    const auto partition =
+        directory_.partition(directory_.coordinators().host().partition_for(topic, key).value());
+    const bool is_durable =
+        partition.ok() &&
+        await_high_watermark(*partition, (*partition)->offsets().log_end, kLocalWriteTimeout).ok();
+    return is_durable ? error::kNone : error::kCoordinatorNotAvailable;
+  }
+
   ErrorCode add(const AddPartitions& request) {
     TransactionCode code = TransactionCode::kNone;
     const Status added = directory_.transactions().add_partitions(request, &code);
