@@ -2,6 +2,7 @@
 
 #include "operators/commit/committer.h"
 
+#include <weir/runtime/internal/member_hosts.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
@@ -35,7 +36,7 @@ std::string DepartedProducers::transactional_id_of(const GroupMemberDescription&
 std::vector<std::string> DepartedProducers::possible_ids_of(
     const GroupMemberDescription& member) const {
   std::vector<std::string> ids{transactional_id_of(member)};
-  if (member.host == "/in-process") {
+  if (member.host == kInProcessHost) {
     ids.push_back(member_id_prefix(options_.group) + member.member_id);
   }
   return ids;

@@ -1,6 +1,7 @@
 #include "apps/lib/report/application_members.h"
 
 #include <weir/runtime/http_endpoint.h>
+#include <weir/runtime/internal/member_hosts.h>
 
 #include <fmt/core.h>
 
@@ -57,7 +58,8 @@ std::string announced_server(const internal::ApplicationRuns& runs, const std::s
 std::optional<std::string> member_address(std::string_view server, std::string_view member_host) {
   const Result<HttpEndpointOptions> claimed = HttpEndpointOptions::parse(server);
   // Kafka reports "/ADDRESS" or "NAME/ADDRESS". The two names are members on the log's own machine.
-  const bool is_here = member_host == "/in-process" || member_host == "/attached";
+  const bool is_here =
+      member_host == weir::internal::kInProcessHost || member_host == weir::internal::kAttachedHost;
   std::optional<std::string> host =
       is_here ? "127.0.0.1"
               : numeric_host(std::string(member_host.substr(member_host.rfind('/') + 1)));

@@ -2,6 +2,8 @@
 
 #include "log/coordinator/group/consumer_protocol.h"
 
+#include <weir/runtime/internal/member_hosts.h>
+
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
@@ -296,7 +298,7 @@ Status EmbeddedGroup::ask_to_join() {
   request.member_id = member_id_;
   request.instance_id = instance_of(options_);
   request.client_id = options_.client_id.empty() ? "weir" : options_.client_id;
-  request.client_host = kInProcessHost;
+  request.client_host = weir::internal::kInProcessHost;
   request.session_timeout_ms = to_ms(options_.session_timeout);
   request.rebalance_timeout_ms = to_ms(options_.max_poll_interval);
   request.protocol_type = kConsumerProtocolType;

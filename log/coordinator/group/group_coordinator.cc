@@ -3,6 +3,8 @@
 #include "log/coordinator/group/consumer_protocol.h"
 #include "log/coordinator/group/group_shard_options.h"
 
+#include <weir/runtime/internal/member_hosts.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -253,7 +255,8 @@ void GroupCoordinator::load(const std::string& group_id, const GroupValue& value
       ClassicMember& added = group.add(std::move(member));
       // No connection can tell that such a member has ended, and one that lives reconnects at once.
       constexpr std::int32_t kReattachMs = 3000;
-      const bool was_attached = added.client_host == kAttachedHost && !added.instance_id;
+      const bool was_attached =
+          added.client_host == weir::internal::kAttachedHost && !added.instance_id;
       arm_session(
           group, added,
           was_attached ? std::min(kReattachMs, added.session_timeout_ms) : added.session_timeout_ms,

@@ -5,6 +5,7 @@
 #include "log/coordinator/runtime/shard_set.h"
 
 #include <weir/runtime/internal/job_record.h>
+#include <weir/runtime/internal/member_hosts.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
@@ -70,8 +71,9 @@ void GroupShard::on_loaded() {
 void GroupShard::remove_former_locals(const std::string& group, const GroupValue& value) {
   std::vector<LeavingMember> gone;
   for (const GroupMemberValue& member : value.members) {
-    const bool has_ended = member.client_host == kInProcessHost ||
-                           (member.client_host == kAttachedHost && !locals_->awaits_attached());
+    const bool has_ended =
+        member.client_host == weir::internal::kInProcessHost ||
+        (member.client_host == weir::internal::kAttachedHost && !locals_->awaits_attached());
     if (has_ended && !member.instance_id) {
       gone.push_back({member.member_id, std::nullopt});
     }

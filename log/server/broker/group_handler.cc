@@ -3,6 +3,8 @@
 #include "log/server/broker/coordinator_apis.h"
 #include "log/server/broker/pending_reply.h"
 
+#include <weir/runtime/internal/member_hosts.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -30,17 +32,18 @@ protocol::JoinGroupResponse join_response(const JoinGroupAnswer& answer) {
 
 JoinGroupRequest join_request(const protocol::JoinGroupRequest& request, const Call& call) {
   const ClientInfo& client = call.session.client;
-  JoinGroupRequest result{
-      .group = request.group_id,
-      .member_id = request.member_id,
-      .instance_id = request.group_instance_id,
-      .client_id = call.frame.client_id,
-      .client_host = client.is_attached ? std::string(kAttachedHost) : '/' + client.host,
-      .session_timeout_ms = request.session_timeout_ms,
-      .rebalance_timeout_ms = request.rebalance_timeout_ms,
-      .protocol_type = request.protocol_type,
-      .requires_known_id = call.version >= 4,
-      .can_skip_assignment = false};
+  JoinGroupRequest result{.group = request.group_id,
+                          .member_id = request.member_id,
+                          .instance_id = request.group_instance_id,
+                          .client_id = call.frame.client_id,
+                          .client_host = client.is_attached
+                                             ? std::string(weir::internal::kAttachedHost)
+                                             : '/' + client.host,
+                          .session_timeout_ms = request.session_timeout_ms,
+                          .rebalance_timeout_ms = request.rebalance_timeout_ms,
+                          .protocol_type = request.protocol_type,
+                          .requires_known_id = call.version >= 4,
+                          .can_skip_assignment = false};
   for (const auto& offered : request.protocols) {
     result.protocols.push_back({offered.name, offered.metadata.data});
   }

@@ -234,14 +234,6 @@ Result<RemoteTimeMatch> RemoteReader::find_time(const Manifest& manifest, Timest
   return attempt.until_done<RemoteTimeMatch>([&] { return attempt.find_time(time, from); });
 }
 
-Result<std::shared_ptr<const SegmentMeta>> RemoteReader::try_meta(const Manifest& manifest,
-                                                                  const RemoteSegment& segment,
-                                                                  const RemoteWaiter& waiter) {
-  WEIR_TRY_ASSIGN(const std::optional<SharedMeta> found,
-                  RemoteAttempt(*cache_, manifest, {.waiter = waiter}).meta(segment));
-  return found.value_or(nullptr);
-}
-
 Result<std::shared_ptr<const SegmentMeta>> RemoteReader::meta(const Manifest& manifest,
                                                               const RemoteSegment& segment) {
   RemoteAttempt attempt(*cache_, manifest, {.blocks = true});

@@ -92,10 +92,6 @@ class RemoteReader {
                                                        Offset from, const RemoteWaiter& waiter);
   Result<RemoteTimeMatch> find_time(const Manifest& manifest, Timestamp time, Offset from);
 
-  // Null in place of nullopt.
-  Result<std::shared_ptr<const SegmentMeta>> try_meta(const Manifest& manifest,
-                                                      const RemoteSegment& segment,
-                                                      const RemoteWaiter& waiter);
   Result<std::shared_ptr<const SegmentMeta>> meta(const Manifest& manifest,
                                                   const RemoteSegment& segment);
 

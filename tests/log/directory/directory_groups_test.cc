@@ -5,6 +5,7 @@
 #include "log/directory/log_directory.h"
 #include "log/storage/partition/replay.h"
 
+#include <weir/runtime/internal/member_hosts.h>
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/memory_file_system.h>
 
@@ -150,7 +151,7 @@ TEST_F(DirectoryGroupsTest, AnswersWhatIsDurableAndLoadsItAgain) {
 }
 
 TEST_F(DirectoryGroupsTest, MembersOfThePreviousProcessAreGone) {
-  stable(kInProcessHost);
+  stable(weir::internal::kInProcessHost);
   cut_power();
   EXPECT_EQ(describe().state, GroupState::kEmpty);
   EXPECT_EQ(describe().generation, 2);
@@ -234,7 +235,7 @@ TEST_F(DirectoryGroupsTest, TransactionalOffsetsAreAcknowledgedAtTheAppend) {
 TEST_F(DirectoryGroupsTest, AMemberInTheProcessLivesAsLongAsItPolls) {
   int wakes = 0;
   const auto local = groups().add_member("g", seconds(300), [&wakes] { ++wakes; });
-  groups().set_identity(local, stable(kInProcessHost));
+  groups().set_identity(local, stable(weir::internal::kInProcessHost));
   clock_.advance(seconds(299));  // far beyond its session timeout
   directory_->coordinators().tick();
   EXPECT_EQ(groups().poll_member(local).value(), GroupError::kNone);
@@ -251,7 +252,7 @@ TEST_F(DirectoryGroupsTest, AReadOnlyProcessFollowsTheWriter) {
   reading.read_only = true;
   const auto reader = LogDirectory::open("data", reading).value();
   EXPECT_EQ(committed_in(*reader), -1);
-  const GroupIdentity member = stable(kInProcessHost);
+  const GroupIdentity member = stable(weir::internal::kInProcessHost);
   for (const std::int64_t at : {4, 5}) {
     ASSERT_TRUE(groups().commit(member, offset(at)).ok());
     ASSERT_TRUE(reader->refresh().ok());
