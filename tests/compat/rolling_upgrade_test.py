@@ -1,7 +1,7 @@
-"""Clusters of releases 0.2 and 0.3 are upgraded one node at a time, under a foreign client and a pipeline.
+"""Clusters of releases 0.2 to 0.4 are upgraded one node at a time, under a foreign client and a pipeline.
 
-It runs only with WEIR_TEST_FULL. It builds each release from the git history, unless WEIR_0_2_PROGRAM or
-WEIR_0_3_PROGRAM names its `weir`.
+It runs only with WEIR_TEST_FULL. It builds each release from the git history, unless a variable such as
+WEIR_0_4_PROGRAM names its `weir`.
 """
 import os
 import pathlib
@@ -13,7 +13,8 @@ import tempfile
 import replication_test
 import served
 
-COMMITS = {"0.2": "f2f0b4763fcdb0fb1850da190fe9d15ca9b4da64", "0.3": "e6923ec17e160362ac4cbcc542e2f5da9df46a7b"}
+COMMITS = {"0.2": "f2f0b4763fcdb0fb1850da190fe9d15ca9b4da64", "0.3": "e6923ec17e160362ac4cbcc542e2f5da9df46a7b",
+           "0.4": "f67c842cde15a8f501b033695fa3e613de17a6df"}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
@@ -122,7 +123,7 @@ class RollingUpgrade(replication_test.Replication):
         self.finish()
 
 
-class RollingUpgradeFromLatest(RollingUpgrade):
+class RollingUpgradeFrom03(RollingUpgrade):
     release = "0.3"
     test_nothing_is_lost_and_features_wait_for_the_last_node = None
 
@@ -130,3 +131,7 @@ class RollingUpgradeFromLatest(RollingUpgrade):
         self.upgrade_every_node()
         self.check_ledger()
         self.finish()
+
+
+class RollingUpgradeFrom04(RollingUpgradeFrom03):
+    release = "0.4"
