@@ -17,6 +17,12 @@
 namespace weir::log {
 namespace {
 
+// Exists during a recovery from the segments alone. The write-ahead log that this creates lacks
+// their batches, so another recovery would cut those above the old recovery points.
+std::string segments_only_marker(const DirectoryLayout& layout) {
+  return join_path(layout.wal, "segments-only");
+}
+
 // Abandoned partitions skip their flush, so the write-ahead log must keep their records.
 Status finish_wal_checkpoint(Checkpointer& checkpointer, const LogManager& logs) {
   const Status open = logs.metadata() ? logs.metadata()->health() : Status();
@@ -143,8 +149,14 @@ Status DirectoryRecovery::open_wal(Rng& ids) {
     WEIR_TRY(renew_directory_id(context_, ids));
   }
   // A directory without a write-ahead log is recovered from its segments alone.
-  has_wal_contents_ = !context_.start.clean && (!contents.files.empty() || !contents.tails.empty());
-  if (has_wal_contents_) {
+  const std::string marker = segments_only_marker(context_.layout);
+  const bool was_interrupted = contents.batches == 0 && path_exists(context_.files, marker);
+  has_wal_contents_ = !context_.start.clean && !was_interrupted &&
+                      (!contents.files.empty() || !contents.tails.empty());
+  if (!context_.start.clean && !has_wal_contents_ && !context_.start.first_start) {
+    WEIR_TRY(context_.files.open(marker, OpenMode::kCreateOrOpen).status());
+    WEIR_TRY(context_.files.sync_directory(context_.layout.wal));
+  } else if (has_wal_contents_) {
     const auto took =
         std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.monotonic() - began);
     WEIR_INFO("write-ahead log read directory={} batches={} bytes={} took_ms={}",
@@ -267,7 +279,6 @@ Status DirectoryRecovery::recover_all() {
   std::uint64_t cut = 0;
   std::uint64_t replayed = 0;
   std::size_t failed = 0;
-  bool has_damage = false;
   const std::size_t count = recovered.size();
   for (RecoveredPartition& one : recovered) {
     if (one.partition.ok()) {
@@ -275,7 +286,6 @@ Status DirectoryRecovery::recover_all() {
       scanned += report.scanned_bytes;
       cut += report.truncated_bytes;
       replayed += report.replayed_bytes;
-      has_damage = has_damage || !report.damaged.empty();
     } else {
       // Recovery runs once per start, so a node would otherwise serve on without this replica.
       const Errc code = one.partition.error().code();
@@ -286,10 +296,11 @@ Status DirectoryRecovery::recover_all() {
     }
     logs_.add_recovered(std::move(one));
   }
-  // From now on there is a write-ahead log, and with one, damage above the recorded recovery point
-  // counts as the end of a partition.
-  if (has_damage && !has_wal_contents_) {
+  if (const std::string marker = segments_only_marker(context_.layout);
+      path_exists(context_.files, marker)) {
     WEIR_TRY(checkpointer_.write_recovery_points());
+    WEIR_TRY(context_.files.remove_file(marker));
+    WEIR_TRY(context_.files.sync_directory(context_.layout.wal));
   }
   const auto took =
       std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.monotonic() - began);

@@ -218,7 +218,8 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
   if (settings.durability == DurabilityMode::kFsync) {
     pending.added = true;
     publish(batch, header, settings, pending);
-    if (!options_.replicated && (pending.group != nullptr || header.is_transactional())) {
+    if (!options_.replicated &&
+        (pending.group != nullptr || header.is_transactional() || options_.internal)) {
       const MutexLock lock(mutex_);
       transactional_end_ = header.next_offset();
     }
