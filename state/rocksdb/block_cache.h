@@ -4,6 +4,9 @@
 #include <weir/runtime/thread_annotations.h>
 
 #include <rocksdb/cache.h>
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache from RocksDB 8 on
+#endif
 
 #include <atomic>
 #include <cstddef>
