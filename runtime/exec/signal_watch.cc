@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <csignal>
 #include <exception>
+#include <pthread.h>
 #include <semaphore.h>
 #include <thread>
 #include <unistd.h>
@@ -49,11 +50,21 @@ void deliver_signal(int signal) {
       is_watched = true;
     }
   }
-  if (!is_watched) {  // a forked child has inherited this handler, but not the watches
+  if (!is_watched) {  // the last watch has just ended, or a child has inherited this handler
     ::sigaction(signal, &g_host_actions[index], nullptr);
     ::raise(signal);
   }
   errno = saved;
+}
+
+// After exec, a signal that the host ignored would otherwise end the child.
+void restore_actions_in_child() {
+  for (std::size_t i = 0; i < kSignals.size(); ++i) {
+    struct sigaction present{};
+    if (::sigaction(kSignals[i], nullptr, &present) == 0 && present.sa_handler == deliver_signal) {
+      ::sigaction(kSignals[i], &g_host_actions[i], nullptr);
+    }
+  }
 }
 
 template <class Predicate>
@@ -71,6 +82,9 @@ bool are_signals_watched() {
 
 SignalMailbox& open_mailbox() {
   const MutexLock lock(mailbox_mutex());
+  if (g_mailboxes == nullptr) {
+    ::pthread_atfork(nullptr, nullptr, restore_actions_in_child);
+  }
   const bool is_first = !are_signals_watched();
   SignalMailbox* mailbox = find_mailbox([](bool is_used) { return !is_used; });
   if (mailbox == nullptr) {

@@ -648,6 +648,7 @@ PosixFileSystem& the_file_system() {
 }
 
 bool register_process_hooks() {
+  the_file_system();  // first, so that a forked child never waits for its initialization
   std::atexit([] { the_file_system().stop_workers(); });
   ::pthread_atfork(nullptr, nullptr, [] { the_file_system().forget_workers(); });
   return true;

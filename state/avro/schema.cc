@@ -89,7 +89,7 @@ std::string describe(const Node& node) {
 }
 
 Schema::Schema() {
-  static const Schema null = parse(R"("null")").value();
+  static const Schema& null = *new Schema(parse(R"("null")").value());  // outlives a static App
   data_ = null.data_;
 }
 

@@ -18,8 +18,8 @@ std::shared_ptr<BlockCache> BlockCache::open(std::size_t bytes_max) {
   if (bytes_max != 0) {
     return std::make_shared<BlockCache>(bytes_max);
   }
-  static Mutex mutex;
-  static std::weak_ptr<BlockCache> shared;
+  static auto& mutex = *new Mutex();  // both outlive a static App
+  static auto& shared = *new std::weak_ptr<BlockCache>();
   const MutexLock lock(mutex);
   std::shared_ptr<BlockCache> cache = shared.lock();
   if (cache == nullptr) {

@@ -14,7 +14,7 @@ bool is_stale_schema_id(std::string_view name, HeadersView given, const RecordVi
 }  // namespace
 
 const SerdeEnvironment& environment_or_empty(const SerdeEnvironment* environment) {
-  static const SerdeEnvironment empty;
+  static const auto& empty = *new SerdeEnvironment();  // outlives a static App
   return environment != nullptr ? *environment : empty;
 }
 

@@ -9,7 +9,9 @@
 #include <future>
 #include <memory>
 #include <stdexcept>
+#include <sys/wait.h>
 #include <thread>
+#include <unistd.h>
 #include <vector>
 
 namespace weir::signal_watch_test {
@@ -68,6 +70,21 @@ TEST(SignalWatch, CanBeMadeAgain) {
     raise(SIGINT);
     EXPECT_EQ(seen.get_future().get(), SIGINT);
   }
+}
+
+TEST(SignalWatch, AForkedChildIgnoresWhatTheHostIgnored) {
+  const auto previous = std::signal(SIGINT, SIG_IGN);
+  int status = -1;
+  {
+    const auto watch = watch_termination_signals([](int) {});
+    const pid_t child = fork();
+    if (child == 0) {
+      _exit(disposition_of(SIGINT) == SIG_IGN ? 0 : 1);
+    }
+    waitpid(child, &status, 0);
+  }
+  std::signal(SIGINT, previous);
+  EXPECT_EQ(status, 0);
 }
 
 TEST(SignalWatch, LogsWhatTheHandlerThrowsAndGoesOn) {
