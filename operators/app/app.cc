@@ -12,6 +12,7 @@
 #include <weir/operators/app.h>
 #include <weir/operators/session.h>
 #include <weir/runtime/internal/host_owned.h>
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_origin.h>
 
@@ -343,9 +344,11 @@ void App::Impl::leave() {
   core_.close().ignore("a destructor cannot report; stop() does");
 }
 
-App::App(Topology topology, AppOptions options, Backend& backend, Environment environment)
-    : impl_(std::make_unique<Impl>(std::move(topology), std::move(options), backend,
-                                   std::move(environment))) {}
+App::App(Topology topology, AppOptions options, Backend& backend, Environment environment) {
+  options.state_dir = internal::absolute_path(&environment.files, options.state_dir);
+  impl_ = std::make_unique<Impl>(std::move(topology), std::move(options), backend,
+                                 std::move(environment));
+}
 
 App::~App() {
   if (AppCall::is_within(impl_->core()) && impl_->check_attended().ok()) {

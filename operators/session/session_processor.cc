@@ -20,6 +20,7 @@
 #include <weir/operators/session_status.h>
 #include <weir/runtime/cpu_meter.h>
 #include <weir/runtime/internal/host_owned.h>
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
@@ -564,6 +565,7 @@ Result<std::unique_ptr<SessionProcessor>> open_sessions(Backend& backend, const 
   if (options.isolation_level == "read_committed" && !may_have_transactions(backend)) {
     options.isolation_level = "read_uncommitted";  // it need not know a last stable offset
   }
+  options.state_dir = absolute_path(options.files, options.state_dir);
   auto processor = std::make_unique<SessionProcessorImpl>(backend, clock, std::move(options),
                                                           std::move(handlers), std::move(host));
   WEIR_TRY(processor->start());

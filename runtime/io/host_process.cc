@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdint>
 #include <fcntl.h>
+#include <filesystem>
 #include <pthread.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -104,6 +105,15 @@ void map_large_blocks() {
     // NOLINTEND(concurrency-mt-unsafe)
   }
 #endif
+}
+
+std::string absolute_path(const FileSystem* files, const std::string& path) {
+  if (path.empty() || (files != nullptr && files != &posix_file_system())) {
+    return path;
+  }
+  std::error_code failure;  // the working directory was removed, which opening the path reports
+  const std::filesystem::path absolute = std::filesystem::absolute(path, failure);
+  return failure ? path : absolute.string();
 }
 
 void return_free_pages() {

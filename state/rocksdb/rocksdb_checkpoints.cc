@@ -1,6 +1,7 @@
 #include "state/rocksdb/database_core.h"
 #include "state/rocksdb/rocksdb_store.h"
 
+#include <weir/runtime/internal/host_process.h>
 #include <weir/state/checkpoint_store.h>
 
 #include <fmt/core.h>
@@ -116,10 +117,11 @@ class OpenDatabases {
 Result<std::unique_ptr<CheckpointDatabase>> open_rocksdb_checkpoints(
     weir::FileSystem& files, const std::string& path, const CheckpointDatabaseOptions& options) {
   try {
+    const std::string root = weir::internal::absolute_path(&files, path);
     WEIR_TRY_ASSIGN(std::unique_ptr<DatabaseCore> core,
-                    options.read_only ? open_read_only(files, path, options)
-                                      : open_for_writing(files, path, options));
-    auto owner = std::make_shared<DatabaseOwner>(files, path, options, std::move(core));
+                    options.read_only ? open_read_only(files, root, options)
+                                      : open_for_writing(files, root, options));
+    auto owner = std::make_shared<DatabaseOwner>(files, root, options, std::move(core));
     OpenDatabases::add(owner);
     return std::unique_ptr<CheckpointDatabase>(std::make_unique<RocksDbDatabase>(std::move(owner)));
   } catch (const std::exception& problem) {

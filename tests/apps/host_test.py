@@ -132,6 +132,13 @@ class Resources(HostCase):
                 self.clear()
                 self.assertEqual(self.host("without-descriptors", when), ["refused /dev/null /dev/null /dev/null"])
 
+    def test_relative_paths_do_not_follow_the_working_directory(self):
+        other = os.path.join(self.folder, "other")
+        os.mkdir(other)
+        self.assertEqual(self.host("change-directory", other), ["moved"])
+        self.assertEqual(os.listdir(other), [])
+        self.assertEqual(self.host("count"), ["count 1"])
+
     def test_a_tight_budget_leaves_the_allocator_alone_and_a_large_release_warns(self):
         self.assertEqual(self.host("large-release"), ["count 250000", "mallopt unused", "malloc_trim unused"])
         self.assertEqual(self.stderr.count("records that wait for event-time order take half"), 1)

@@ -5,6 +5,7 @@
 #include "log/directory/setting_tables.h"
 #include "log/storage/partition/default_settings.h"
 
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
@@ -85,7 +86,8 @@ Result<std::unique_ptr<MaintainedDirectory>> MaintainedDirectory::open(
   if (given.background) {
     wanted.checkpoint_due = [self = owner.get()] { self->checkpoints_.wake(); };
   }
-  WEIR_TRY_ASSIGN(owner->directory_, LogDirectory::open(path, wanted));
+  WEIR_TRY_ASSIGN(owner->directory_,
+                  LogDirectory::open(weir::internal::absolute_path(given.files, path), wanted));
   owner->recovery_ = owner->directory_->recovery();
   if (!given.read_only) {
     WEIR_TRY(owner->adopt_defaults());

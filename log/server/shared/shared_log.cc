@@ -9,6 +9,7 @@
 #include "log/storage/partition/notifier.h"
 
 #include <weir/log/shared_log.h>
+#include <weir/runtime/internal/host_process.h>
 
 #include <fmt/format.h>
 
@@ -54,6 +55,7 @@ std::optional<NodeAccess> SharedLog::find_node(
 
 Result<std::unique_ptr<SharedLog>> SharedLog::open(const std::string& path,
                                                    const SharedLogOptions& options) {
+  const std::string root = weir::internal::absolute_path(nullptr, path);
   if (options.log.read_only || options.log.files != nullptr) {
     return Error(Errc::kInvalidArgument,
                  "a SharedLog is writable and on the machine's disk; use EmbeddedLog for "
@@ -64,21 +66,21 @@ Result<std::unique_ptr<SharedLog>> SharedLog::open(const std::string& path,
   const std::string_view must_hold = reason_to_hold(options);
   HeldLog::Role role = HeldLog::Role::kFirst;
   for (Notifier pause;; pause.wait(0, std::chrono::milliseconds(5))) {
-    Result<std::unique_ptr<SharedLog>> held = hold_directory(path, options, role);
+    Result<std::unique_ptr<SharedLog>> held = hold_directory(root, options, role);
     if (held.ok()) {
       return held;
     }
     role = HeldLog::Role::kSuccessor;  // others may be attached to the present holder
     // A node writes its bootstrap file before it opens the socket, so the socket is tried first.
-    const Status served = kafka::probe_unix_socket(join_path(path, kAttachSocket));
-    if (auto node = find_node(path, options.cluster.client_properties); node && must_hold.empty()) {
-      return NodeGuestLog::connect(path, std::move(*node));
+    const Status served = kafka::probe_unix_socket(join_path(root, kAttachSocket));
+    if (auto node = find_node(root, options.cluster.client_properties); node && must_hold.empty()) {
+      return NodeGuestLog::connect(root, std::move(*node));
     }
     if (held.error().code() != Errc::kLocked) {
       return held;
     }
     if (served.ok() && must_hold.empty()) {
-      WEIR_TRY_ASSIGN(auto attached, AttachedLog::attach(path, options));
+      WEIR_TRY_ASSIGN(auto attached, AttachedLog::attach(root, options));
       return std::unique_ptr<SharedLog>(std::move(attached));
     }
     if (system_clock().monotonic() >= deadline) {

@@ -362,6 +362,20 @@ Status without_descriptors(const std::string& when) {
   return {};
 }
 
+// Opens the log and the state by relative paths, and then moves to the folder `other`.
+Status change_directory(const std::string& other) {
+  const std::filesystem::path data(g_data);
+  std::filesystem::current_path(data.parent_path());
+  g_data = data.filename();
+  WEIR_TRY(open_log());
+  make_app({.application_id = "host", .state_dir = g_data + "/state"});
+  std::filesystem::current_path(other);
+  WEIR_TRY(g_app->start());
+  WEIR_TRY(process("moved"));
+  WEIR_TRY(g_app->stop(kPatience));
+  return g_log->close();
+}
+
 Status destroy(const std::string& order) {
   WEIR_TRY(open_all());
   WEIR_TRY(g_sessions->run_once(kStep));
@@ -507,6 +521,7 @@ Status run(const std::string& data, const std::string& scenario, const std::stri
       {"exit-in", exit_in},
       {"throw-in", throw_in},
       {"without-descriptors", without_descriptors},
+      {"change-directory", change_directory},
       {"destroy", destroy},
       {"misplaced-calls", misplaced_calls},
       {"destroy-in-function", destroy_in_function},

@@ -2,7 +2,15 @@
 
 // Not part of the public API. What the library does to be safe in a process that is not its own.
 
+#include <weir/runtime/file_system.h>
+
+#include <string>
+
 namespace weir::internal {
+
+// `path` from the present working directory, which the host can change later. It is unchanged if it
+// is empty, or not on the machine's file system. Null `files` means that file system.
+std::string absolute_path(const FileSystem* files, const std::string& path);
 
 // Opens a placeholder on each closed descriptor from 0 to 2, which fails to read or write as the
 // closed one did. Call it before creating a descriptor, or the program's output could go there.
