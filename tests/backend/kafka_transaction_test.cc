@@ -24,6 +24,7 @@ TEST(KafkaTransaction, SendsOffsetsOnceTheGroupHasACoordinator) {
   const auto owner = make_producer({{"bootstrap.servers", ""}});
   const log::kafka::Owned<rd_kafka_mock_cluster_t, rd_kafka_mock_cluster_destroy> broker(
       rd_kafka_mock_cluster_new(owner->get(), 1));
+  ASSERT_EQ(rd_kafka_mock_topic_create(broker.get(), "t", 1, 1), RD_KAFKA_RESP_ERR_NO_ERROR);
   const auto producer =
       make_producer({{"bootstrap.servers", rd_kafka_mock_cluster_bootstraps(broker.get())},
                      {"transactional.id", "tx"},
