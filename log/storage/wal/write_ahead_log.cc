@@ -151,7 +151,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   std::uint64_t settled_ WEIR_GUARDED_BY(mutex_) = 0;  // durable or lost, and told
   bool running_ WEIR_GUARDED_BY(mutex_) = false;
   bool stalled_ WEIR_GUARDED_BY(mutex_) = false;        // no file for the next frame
-  std::optional<Error> stall_ WEIR_GUARDED_BY(mutex_);  // why the last checkpoint made no room
+  std::optional<Error> stall_ WEIR_GUARDED_BY(mutex_);  // why a checkpoint did not end the stall
   std::atomic<bool> trouble_{false};                    // stalled or failed
   std::optional<Error> failure_ WEIR_GUARDED_BY(mutex_);
   std::unordered_set<std::shared_ptr<DurableLog>> unflushed_ WEIR_GUARDED_BY(mutex_);
@@ -165,7 +165,8 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   std::uint64_t sequence_ WEIR_GUARDED_BY(mutex_) = 0;  // of the next frame
   // The first frame of the group of which only a part is written: it must stay.
   std::optional<std::uint64_t> group_sequence_ WEIR_GUARDED_BY(mutex_);
-  std::optional<std::uint64_t> stalled_sequence_ WEIR_GUARDED_BY(mutex_);  // of the last stall
+  // The frame that was waiting for a file when the last successful checkpoint began.
+  std::optional<std::uint64_t> relieved_sequence_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t trim_ WEIR_GUARDED_BY(mutex_) = 0;
   std::uint64_t bytes_since_checkpoint_ WEIR_GUARDED_BY(mutex_) = 0;
   bool checkpoint_asked_ WEIR_GUARDED_BY(mutex_) = false;
@@ -183,13 +184,8 @@ Status WriteAheadLog::Core::admit() {
   if (failure_) {
     return *failure_;
   }
-  if (stalled_) {
-    return stall_.value_or(
-        Error(Errc::kNoSpace,
-              "disk full: the write-ahead log has no room until its checkpoint can be written; "
-              "free space and try again"));
-  }
-  return Status();
+  // A stall alone is no reason to refuse: another thread's checkpoint is about to end it.
+  return stalled_ && stall_ ? *stall_ : Status();
 }
 
 void WriteAheadLog::Core::add(std::span<Entry> entries, bool is_group) {
@@ -599,8 +595,14 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::stall() {
   stalled_ = true;
   trouble_.store(true, std::memory_order_release);
   changed_.notify_all();
-  const bool is_repeated = std::exchange(stalled_sequence_, sequence_) == sequence_;
-  return is_repeated && trim_ == 0 ? Step::kIdle : Step::kStalled;
+  if (relieved_sequence_ != sequence_ || trim_ != 0) {
+    stall_.reset();
+    return Step::kStalled;
+  }
+  stall_ = Error(Errc::kNoSpace,
+                 "disk full: the write-ahead log has no room until its checkpoint can be written; "
+                 "free space and try again");
+  return Step::kIdle;
 }
 
 // Stops the driver if that is the caller. After a failed flush, the driver finds failure_ at its
@@ -674,6 +676,7 @@ Status WriteAheadLog::Core::checkpoint() {
 Status WriteAheadLog::Core::write_checkpoint() {
   std::vector<std::shared_ptr<DurableLog>> logs;
   std::uint64_t mark = 0;
+  std::optional<std::uint64_t> stalled_sequence;
   {
     const MutexLock lock(mutex_);
     if (failure_) {
@@ -685,6 +688,9 @@ Status WriteAheadLog::Core::write_checkpoint() {
     unflushed_.insert(writing_.begin(), writing_.end());
     copied_bytes_.clear();
     mark = std::min(sequence_, group_sequence_.value_or(sequence_));
+    if (stalled_) {
+      stalled_sequence = sequence_;
+    }
     bytes_since_checkpoint_ = 0;
     checkpoint_asked_ = false;
   }
@@ -711,6 +717,7 @@ Status WriteAheadLog::Core::write_checkpoint() {
   WEIR_ASSERT(mark >= trim_);
   WEIR_ASSERT(mark <= group_sequence_.value_or(sequence_));
   trim_ = mark;
+  relieved_sequence_ = stalled_sequence;
   if (stalled_) {
     stalled_ = false;
     trouble_.store(failure_.has_value(), std::memory_order_release);

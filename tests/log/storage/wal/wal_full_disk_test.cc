@@ -1,5 +1,9 @@
 #include "tests/log/storage/wal/wal_world.h"
 
+#include <chrono>
+#include <future>
+#include <thread>
+
 namespace weir::log::write_ahead_log_test {
 namespace {
 
@@ -37,6 +41,40 @@ TEST(WriteAheadLog, GoesOnWhenACheckpointThatNobodyWaitedForMadeRoom) {
   EXPECT_LT(world.log(1)->durable, Offset(added));
   world.recovery_point_status = Status();
   ASSERT_TRUE(world.wal().checkpoint().ok());
+  EXPECT_EQ(world.log(1)->durable, Offset(added));
+}
+
+// An append waits for the queue to shrink. It is released when the files are used up again, and
+// before the checkpoint that frees them.
+TEST(WriteAheadLog, AdmitsAnAppendWhileACheckpointMakesRoom) {
+  MemoryFileSystem disk;
+  World world(disk);
+  world.options.total_bytes_max = 2 * kFile;
+  world.options.waiting_bytes_max = 1;
+  world.open();
+  int added = append_until_refused(world);
+  for (const int end = added + 100; added < end; ++added) {
+    const WriteAheadLog::Entry entry = world.entry(1, added, 3900);
+    world.wal().add({entry.log, entry.batch, entry.end});
+  }
+  ASSERT_FALSE(world.wal().admit().ok());  // flushes the log, so no later checkpoint submits a sync
+  world.recovery_point_status = Status();
+  disk.hold_submits(true);
+  std::future<Status> admitted;
+  world.on_recovery_points = [&admitted, driver = std::this_thread::get_id()] {
+    if (std::this_thread::get_id() == driver) {
+      admitted.wait();
+    }
+  };
+  admitted = std::async(std::launch::async, [&world] { return world.wal().admit(); });
+  while (admitted.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
+    disk.run_submitted();
+  }
+  while (disk.run_submitted() > 0) {
+  }
+  disk.hold_submits(false);
+  const Status status = admitted.get();
+  EXPECT_TRUE(status.ok()) << status.error().to_string();
   EXPECT_EQ(world.log(1)->durable, Offset(added));
 }
 

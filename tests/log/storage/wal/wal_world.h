@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <map>
 
 namespace weir::log::write_ahead_log_test {
@@ -30,6 +31,7 @@ class World {
   WalOptions options;
   int recovery_points_written = 0;
   Status recovery_point_status;
+  std::function<void()> on_recovery_points = [] {};
 
   Result<WalContents> contents() { return read_wal(disk_, "wal"); }
 
@@ -42,6 +44,7 @@ class World {
                     WriteAheadLog::open(disk_, "wal", options, *std::move(contents), fresh, 7));
     wal_->attach({[this] {
                     ++recovery_points_written;
+                    on_recovery_points();
                     return recovery_point_status;
                   },
                   nullptr, nullptr, "log"});
