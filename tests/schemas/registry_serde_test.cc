@@ -11,6 +11,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <limits>
 #include <shop/order.pb.h>
 
 namespace weir::registry_serde_test {
@@ -348,6 +349,17 @@ TEST_F(RegistrySerde, DerivesAJsonSchemaThatItsValuesMatch) {
   EXPECT_THAT(read_outcome<Json>("00 00000001" + to_hex(other)), is_error(Errc::kCorrupt, "color"));
   configure({});
   EXPECT_EQ(read_outcome<Json>("00 00000001" + to_hex(other)), "OK");
+}
+
+TEST_F(RegistrySerde, RefusesANumberThatItsDerivedJsonSchemaDoesNotAllow) {
+  using Limits = std::numeric_limits<double>;
+  Tree tree;
+  for (const double weight : {Limits::quiet_NaN(), Limits::infinity(), -Limits::infinity()}) {
+    tree.weight = weight;
+    EXPECT_THAT(written<JsonSchemaSerde<Tree>>(tree), is_error(Errc::kInvalidArgument, "weight"));
+  }
+  EXPECT_EQ(written<JsonSchemaSerde<Order>>(Order{"NaN", 1}).substr(10),
+            to_hex(R"({"cents":1,"item":"NaN"})"));
 }
 
 TEST_F(RegistrySerde, ValidatesAgainstAGivenJsonSchema) {

@@ -1,7 +1,6 @@
 #include "log/coordinator/group/group_coordinator.h"
 
 #include "log/coordinator/group/consumer_protocol.h"
-#include "log/coordinator/group/group_shard_options.h"
 
 #include <weir/runtime/internal/member_hosts.h>
 

@@ -1,4 +1,5 @@
 #include "tests/server/broker/broker_fixture.h"
+#include "tests/support/captured_log.h"
 
 namespace weir::log::broker_test {
 namespace {
@@ -72,6 +73,19 @@ TEST_P(BrokerAdministration, MetadataNamesTheListenerAndCreatesTopicsOnlyIfEnabl
     fresh = topic_of(client, "fresh");
   }
   EXPECT_EQ(fresh.partitions.size(), 4);
+}
+
+TEST_P(BrokerAdministration, WarnsOnceOfATopicThatClientsKeepAskingToCreate) {
+  const weir::testing::CapturedLog log;
+  const std::string warning = "auto.create.topics.enable=true topic=fresh";
+  topic_of(client, "fresh");
+  EXPECT_EQ(log.text().find(warning), std::string::npos) << "a client may ask before it creates";
+  for (int i = 0; i < 100; ++i) {
+    topic_of(client, "fresh");
+  }
+  const std::string text = log.text();
+  EXPECT_NE(text.find(warning), std::string::npos) << text;
+  EXPECT_EQ(text.find(warning), text.rfind(warning)) << text;
 }
 
 TEST_P(BrokerAdministration, TopicsAreCreatedGrownAndDeleted) {
