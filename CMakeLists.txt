@@ -86,7 +86,7 @@ weir_library(server DEPENDS log kafka SOURCES ${server_sources}
           log/include/weir/log/cluster_admin.h log/include/weir/log/cluster_options.h
           log/include/weir/log/backup_client.h log/include/weir/log/group_admin.h
           log/include/weir/log/log_monitor.h
-  BASE_DIR log/include LINK_PRIVATE Boost::headers OpenSSL::SSL OpenSSL::Crypto PkgConfig::weir_re2)
+  BASE_DIR log/include LINK_PRIVATE Boost::headers OpenSSL::SSL OpenSSL::Crypto weir_re2::re2)
 foreach(part raft controller replica shard)
   weir_messages(server log/format/protocol/${part}_messages.schema)
 endforeach()

@@ -17,9 +17,12 @@ pkg_check_modules(weir_xxhash REQUIRED IMPORTED_TARGET libxxhash)
 if(NOT WEIR_DEMO_ONLY)
   find_package(OpenSSL 3 REQUIRED)
   pkg_check_modules(weir_rdkafka REQUIRED IMPORTED_TARGET rdkafka>=2.0.2)
-  pkg_check_modules(weir_re2 REQUIRED IMPORTED_TARGET re2)
-  # It asks for -pthread, which the precompiled header lacks and glibc does not need.
-  set_target_properties(PkgConfig::weir_re2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
+  # On Debian 13, pkg-config needs most of a minute for RE2's dependencies on Abseil. Weir calls none of them.
+  find_library(WEIR_RE2_LIBRARY re2 REQUIRED)
+  find_path(WEIR_RE2_INCLUDE_DIR re2/re2.h REQUIRED)
+  add_library(weir_re2::re2 UNKNOWN IMPORTED)
+  set_target_properties(weir_re2::re2 PROPERTIES IMPORTED_LOCATION "${WEIR_RE2_LIBRARY}"
+    INTERFACE_INCLUDE_DIRECTORIES "${WEIR_RE2_INCLUDE_DIR}")
 endif()
 # Debian ships neither a CMake nor a pkg-config file for cctz.
 find_library(WEIR_CCTZ_LIBRARY cctz REQUIRED)

@@ -4,7 +4,7 @@
 set(weir_pkg_config_names
   Boost::headers= BZip2::BZip2=-lbz2 CURL::libcurl=libcurl EXPAT::EXPAT=expat fmt::fmt=fmt LibLZMA::LibLZMA=liblzma
   nlohmann_json::nlohmann_json=nlohmann_json OpenSSL::Crypto=libcrypto OpenSSL::SSL=libssl PkgConfig::weir_libpq=libpq
-  PkgConfig::weir_lz4=liblz4 PkgConfig::weir_pcre2=libpcre2-8 PkgConfig::weir_rdkafka=rdkafka PkgConfig::weir_re2=re2
+  PkgConfig::weir_lz4=liblz4 PkgConfig::weir_pcre2=libpcre2-8 PkgConfig::weir_rdkafka=rdkafka weir_re2::re2=-lre2
   PkgConfig::weir_xxhash=libxxhash protobuf::libprotobuf=protobuf RocksDB::rocksdb-shared=rocksdb
   simdjson::simdjson=simdjson Snappy::snappy=-lsnappy TBB::tbb=tbb Threads::Threads=-pthread weir_cctz::cctz=-lcctz
   ZLIB::ZLIB=zlib zstd::libzstd_shared=libzstd)
