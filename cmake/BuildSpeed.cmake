@@ -122,6 +122,11 @@ endfunction()
 
 # weir_group_sources(VARIABLE FOLDER FILE...): writes groups of the files to groups/FOLDER, and returns what to compile.
 function(weir_group_sources variable folder)
+  if(ARGC EQUAL 3)  # one file: starting the script would only cost time
+    cmake_path(ABSOLUTE_PATH ARGV2 BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE source)
+    set(${variable} ${source} PARENT_SCOPE)
+    return()
+  endif()
   execute_process(COMMAND ${WEIR_PYTHON} scripts/compile_groups.py ${PROJECT_BINARY_DIR}/groups/${folder}
     ${WEIR_GROUP_FILES} ${ARGN}
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE grouped OUTPUT_STRIP_TRAILING_WHITESPACE

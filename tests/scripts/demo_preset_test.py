@@ -14,7 +14,8 @@ def compilations(preset):
     """Maps each command of the demo's libraries, without the build directory, to the group that it compiles."""
     found = {}
     with tempfile.TemporaryDirectory() as build:
-        subprocess.run(["cmake", "--preset", preset, "-B", build], cwd=ROOT, stdout=subprocess.DEVNULL, check=True)
+        configure = ["cmake", "--preset", preset, "-B", build, "-DWEIR_TEST_PARTS=runtime"]  # all parts take longer
+        subprocess.run(configure, cwd=ROOT, stdout=subprocess.DEVNULL, check=True)
         for entry in json.loads(Path(build, "compile_commands.json").read_text()):
             if any(f"CMakeFiles/{target}.dir/" in entry["command"].partition(" -o ")[2] for target in TARGETS):
                 group = Path(entry["file"]).read_text() if "/groups/" in entry["file"] else ""
