@@ -28,6 +28,12 @@ foreach(program IN LISTS programs)
     endif()
   endif()
 
+  # Nothing links the object files of the manuals, and generating their code would take more than half of the time.
+  get_target_property(type ${program} TYPE)
+  if(type STREQUAL OBJECT_LIBRARY)
+    target_compile_options(${program} PRIVATE -fsyntax-only)
+  endif()
+
   # mold accepts static libraries in any order, so the default linker links each combination once.
   string(MAKE_C_IDENTIFIER "${libraries}" combination)
   if(WEIR_HAS_MOLD AND linked_${combination})
