@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <future>
 #include <utility>
 
 namespace weir::test::event_time {
@@ -189,11 +190,13 @@ void Deployment::on_call(Instance& instance, InterruptedBackend::Call call) {
     return;
   }
   is_in_call_ = true;
-  if (fate == Fate::kHangs) {
-    failure_in_call_ = step(2 * std::chrono::milliseconds(kInterruptedPollIntervalMs) / kStep);
-  } else {
-    failure_in_call_ = step_instances();
-  }
+  const auto run_others = [&] {
+    return fate == Fate::kHangs
+               ? step(2 * std::chrono::milliseconds(kInterruptedPollIntervalMs) / kStep)
+               : step_instances();
+  };
+  // This thread holds the locks of its instance. No deployment takes another's inside them.
+  failure_in_call_ = std::async(std::launch::async, run_others).get();
   is_in_call_ = false;
 }
 
