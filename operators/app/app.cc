@@ -249,6 +249,7 @@ void App::Impl::run_thread(internal::Runner& runner) {
 }
 
 Status App::Impl::run_once(Duration timeout) {
+  WEIR_TRY(check_process());
   if (!core_.options().manual_stepping || AppCall::is_within(core_)) {
     return Error(
         Errc::kInvalidArgument,

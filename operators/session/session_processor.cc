@@ -86,6 +86,7 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
 
   Status start();
   Status run_once(Duration timeout) override {
+    WEIR_TRY(check_process());
     const UserCodeScope scope;
     find_awaited_commits();
     families_->note_handled(shared_.counters.attempts);

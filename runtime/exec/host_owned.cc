@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include <pthread.h>
 #include <unistd.h>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::align_val_t kHostOwnedAlignment{64};  // of members that fill a cache line
 
+std::atomic<int> g_process{0};  // getpid() without a system call
 std::atomic<bool> g_has_user_code_exited{false};
 thread_local int t_user_code_scopes = 0;
 
@@ -59,7 +61,11 @@ UserCodeScope::~UserCodeScope() {
   --t_user_code_scopes;
 }
 
-HostOwned::HostOwned() : process_(::getpid()) {}
+HostOwned::HostOwned() : process_(::getpid()) {
+  [[maybe_unused]] static const int registered =
+      ::pthread_atfork(nullptr, nullptr, [] { g_process = ::getpid(); });
+  g_process = process_;
+}
 
 void* HostOwned::operator new(std::size_t bytes) {
   return ::operator new(bytes, kHostOwnedAlignment);
@@ -87,13 +93,18 @@ void HostOwned::release() {
   }
 }
 
-Status HostOwned::check_attended() const {
-  if (::getpid() != process_) {
+Status HostOwned::check_process() const {
+  if (g_process != process_) {
     return Error(Errc::kClosed,
                  fmt::format("this object belongs to process {}, and a forked child cannot use it; "
                              "fork before opening the log",
                              process_));
   }
+  return {};
+}
+
+Status HostOwned::check_attended() const {
+  WEIR_TRY(check_process());
   if (g_has_user_code_exited) {
     return Error(Errc::kClosed,
                  "a function that Weir called has called exit(); the next start recovers as after "

@@ -63,11 +63,13 @@ class Children(HostCase):
         for role in ("holder", "attached"):
             with self.subTest(role):
                 self.clear()
-                self.assertEqual(self.host("exiting-child", role),
-                                 ["running", "stop CLOSED", "close CLOSED", "child exit 7", "served", "still running"])
+                self.assertEqual(self.host("exiting-child", role), [
+                    "running", "step CLOSED", "sessions CLOSED", "stop CLOSED", "close CLOSED", "child exit 7",
+                    "served", "still running"])
 
-    def test_a_child_destroys_consumers_and_a_kafka_backend_without_leaving_their_groups(self):
-        self.assertEqual(self.host("child-of-clients"), ["child exit 7", "commit ok", "commit ok"])
+    def test_the_clients_of_a_child_refuse_calls_and_do_not_leave_their_groups(self):
+        refused = [f"{call} CLOSED" for call in ("send", "send_sync", "sender", "poll", "close")]
+        self.assertEqual(self.host("child-of-clients"), [*refused, "child exit 7", "commit ok", "commit ok"])
 
 
 class Functions(HostCase):
@@ -136,8 +138,11 @@ class Resources(HostCase):
         other = os.path.join(self.folder, "other")
         os.mkdir(other)
         self.assertEqual(self.host("change-directory", other), ["moved"])
-        self.assertEqual(os.listdir(other), [])
         self.assertEqual(self.host("count"), ["count 1"])
+        self.clear()
+        self.assertEqual(self.host("change-directory-of-sessions", other), [])
+        self.assertEqual(self.host("count"), ["moved", "count 1"])
+        self.assertEqual(os.listdir(other), [])
 
     def test_a_tight_budget_leaves_the_allocator_alone_and_a_large_release_warns(self):
         self.assertEqual(self.host("large-release"), ["count 250000", "mallopt unused", "malloc_trim unused"])

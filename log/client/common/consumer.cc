@@ -83,6 +83,7 @@ Consumer::~Consumer() {
 }
 
 Status Consumer::check_open() const {
+  WEIR_TRY(fetches_->check_process());
   if (closed_) {
     return Error(Errc::kClosed, options_.group_id.empty()
                                     ? std::string("the consumer was closed; open another")
@@ -164,6 +165,7 @@ Status Consumer::stop_reading() {
 }
 
 Status Consumer::close() {
+  WEIR_TRY(fetches_->check_process());
   if (closed_) {
     return {};
   }

@@ -54,12 +54,15 @@ Result<std::unique_ptr<Producer>> Producer::open(Backend& backend, ProducerOptio
 }
 
 Status Producer::send(const ProducerRecord& record, Callback done) {
+  WEIR_TRY(impl_->check_process());
   return impl_->send(record, std::move(done), ProducerCore::Linger::kAsSet);
 }
 Result<Producer::Future> Producer::send_future(const ProducerRecord& record) {
+  WEIR_TRY(impl_->check_process());
   return impl_->send_future(record, ProducerCore::Linger::kAsSet);
 }
 Result<RecordMetadata> Producer::send_sync(const ProducerRecord& record) {
+  WEIR_TRY(impl_->check_process());
   return impl_->send_sync(record);
 }
 Status Producer::flush() {
@@ -71,19 +74,24 @@ Status Producer::close(Duration timeout) {
   return impl_->close(timeout);
 }
 Status Producer::init_transactions() {
+  WEIR_TRY(impl_->check_process());
   return impl_->init_transactions();
 }
 Status Producer::begin_transaction() {
+  WEIR_TRY(impl_->check_process());
   return impl_->begin_transaction();
 }
 Status Producer::send_offsets_to_transaction(std::span<const PartitionOffset> offsets,
                                              const GroupMetadata& group) {
+  WEIR_TRY(impl_->check_process());
   return impl_->send_offsets(offsets, group);
 }
 Status Producer::commit_transaction() {
+  WEIR_TRY(impl_->check_process());
   return impl_->end_transaction(true);
 }
 Status Producer::abort_transaction() {
+  WEIR_TRY(impl_->check_process());
   return impl_->end_transaction(false);
 }
 

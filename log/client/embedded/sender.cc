@@ -317,6 +317,7 @@ Result<std::unique_ptr<Sender>> Sender::open(Backend& backend, SenderOptions opt
 }
 
 Status Sender::send(const ProducerRecord& record, Producer::Callback done) {
+  WEIR_TRY(impl_->check_process());
   return impl_->send(record, std::move(done));
 }
 

@@ -259,6 +259,8 @@ Status exiting_child(const std::string& variant) {
   g_watch = watch_termination_signals([](int) {});
   const pid_t child = ::fork();
   if (child == 0) {
+    say("step", g_app->run_once(kStep));
+    say("sessions", g_sessions->run_once(kStep));
     say("stop", g_app->stop(kPatience));
     say("close", g_log->close());
     g_watch.reset();
@@ -288,8 +290,14 @@ Status child_of_clients(const std::string& /*variant*/) {
   WEIR_TRY_ASSIGN(auto remote, log::KafkaBackend::open(g_log->addresses().at(0)));
   WEIR_TRY_ASSIGN(auto embedded_consumer, read_first(*g_log, "embedded"));
   WEIR_TRY_ASSIGN(auto remote_consumer, read_first(*remote, "remote"));
+  WEIR_TRY_ASSIGN(const auto sender, log::Sender::open(*g_log));
   const pid_t child = ::fork();
   if (child == 0) {
+    say("send", g_producer->send(kIn, "key", "lost"));
+    say("send_sync", send("lost"));
+    say("sender", sender->send(kIn, "key", "lost"));
+    say("poll", embedded_consumer->poll(kStep).status());
+    say("close", remote_consumer->close());
     embedded_consumer.reset();
     remote_consumer.reset();
     remote.reset();
@@ -374,6 +382,32 @@ Status change_directory(const std::string& other) {
   WEIR_TRY(process("moved"));
   WEIR_TRY(g_app->stop(kPatience));
   return g_log->close();
+}
+
+// The same for a directory that is not shared, and for the state of a session processor.
+Status change_directory_of_sessions(const std::string& other) {
+  const std::filesystem::path data(g_data);
+  std::filesystem::current_path(data.parent_path());
+  WEIR_TRY_ASSIGN(const auto log, log::EmbeddedLog::open(data.filename()));
+  WEIR_TRY(log->admin().create_topic({.name = "in", .partitions = 1}).status());
+  SessionProcessorOptions options;
+  options.group = "sessions";
+  options.topics = {"in"};
+  options.state_dir = data.filename() / "state";
+  std::atomic<bool> is_handled{false};
+  const auto handle = [&](const SessionRecord&, SessionContext&) {
+    is_handled = true;
+    return Outcome::ok();
+  };
+  WEIR_TRY_ASSIGN(const auto sessions,
+                  SessionProcessor::open(*log, system_clock(), options, handle));
+  std::filesystem::current_path(other);
+  WEIR_TRY_ASSIGN(const auto producer, log::Producer::open(*log));
+  WEIR_TRY(producer->send_sync(kIn, "key", "moved").status());
+  while (!is_handled) {
+    WEIR_TRY(sessions->run_once(kStep));
+  }
+  return {};
 }
 
 Status destroy(const std::string& order) {
@@ -522,6 +556,7 @@ Status run(const std::string& data, const std::string& scenario, const std::stri
       {"throw-in", throw_in},
       {"without-descriptors", without_descriptors},
       {"change-directory", change_directory},
+      {"change-directory-of-sessions", change_directory_of_sessions},
       {"destroy", destroy},
       {"misplaced-calls", misplaced_calls},
       {"destroy-in-function", destroy_in_function},

@@ -45,6 +45,8 @@ class HostOwned {
   HostOwned& operator=(const HostOwned&) = delete;
   virtual ~HostOwned() = default;
 
+  // Fast enough for every record. Errors: kClosed in the child of a fork().
+  Status check_process() const;
   // For a call that would wait for the object's threads. Errors: kClosed where `delete` does nothing.
   Status check_attended() const;
 
