@@ -301,7 +301,7 @@ class App {
 ///
 /// Errors: those of `App::start()`, `App::error()` and `App::stop()`.
 ///
-/// Threading: make one call at a time. It takes over the signals of the process while it runs.
+/// Threading: it takes over both signals while it runs. A signal ends all concurrent calls.
 Status run_until_signal(Topology topology, AppOptions options, Backend& backend);
 
 /// Starts something that accompanies a running application, such as an HTTP endpoint. The returned

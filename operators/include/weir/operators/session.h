@@ -422,7 +422,7 @@ class SessionProcessor {
 ///
 /// Errors: Those of `SessionProcessor::run_once()` and `SessionProcessor::close()`.
 ///
-/// Threading: Only one call may run at a time.
+/// Threading: One call at a time for each processor. A signal ends all concurrent calls.
 Status run_until_signal(SessionProcessor& processor);
 /// Like the other overload, but with the deadline for closing, measured from the signal.
 Status run_until_signal(SessionProcessor& processor, Duration close_deadline);
