@@ -77,7 +77,9 @@ Status check_bucket_owner(const ObjectStore& store, const std::optional<std::str
                            store.url(), *owner, cluster_id));
 }
 
-std::string encode_owner(const BucketOwner& owner) {
+}  // namespace
+
+std::string encode_cluster_object(const BucketOwner& owner) {
   std::string text = fmt::format(R"({{"version":{},"clusterId":{})", kBucketFormatVersion,
                                  json_string(owner.cluster_id));
   if (!owner.formation.empty()) {
@@ -89,7 +91,7 @@ std::string encode_owner(const BucketOwner& owner) {
   return text + "}\n";
 }
 
-Result<BucketOwner> parse_owner(std::string_view text) {
+Result<BucketOwner> parse_cluster_object(std::string_view text) {
   WEIR_TRY_ASSIGN(const nlohmann::json document, parse_bucket_json(text));
   BucketJsonFields fields;
   BucketOwner owner{fields.text(document, "clusterId")};
@@ -107,24 +109,13 @@ Result<BucketOwner> parse_owner(std::string_view text) {
   return owner;
 }
 
-}  // namespace
-
-std::string encode_cluster_object(const std::string& owner) {
-  return encode_owner({owner});
-}
-
-Result<std::string> parse_cluster_object(std::string_view text) {
-  WEIR_TRY_ASSIGN(BucketOwner owner, parse_owner(text));
-  return std::move(owner.cluster_id);
-}
-
 Result<BucketOwner> read_cluster_object(ObjectStore& store) {
   const Result<StoredObject> object = store.get(std::string(kClusterKey));
   if (!object.ok() && object.error().code() == Errc::kNotFound) {
     return BucketOwner();
   }
   WEIR_TRY(object.status());
-  Result<BucketOwner> owner = parse_owner(object->bytes);
+  Result<BucketOwner> owner = parse_cluster_object(object->bytes);
   if (!owner.ok()) {
     return std::move(owner).error().with_context(fmt::format("{}/{}", store.url(), kClusterKey));
   }
@@ -135,7 +126,7 @@ Result<BucketOwner> read_cluster_object(ObjectStore& store) {
 Status write_cluster_object(ObjectStore& store, const BucketOwner& owner) {
   const PutCondition unchanged =
       owner.version.empty() ? PutCondition::if_absent() : PutCondition::if_version(owner.version);
-  return store.put(std::string(kClusterKey), encode_owner(owner), unchanged).status();
+  return store.put(std::string(kClusterKey), encode_cluster_object(owner), unchanged).status();
 }
 
 Result<std::optional<std::string>> read_bucket_owner(ObjectStore& store) {

@@ -26,9 +26,9 @@ struct BucketOwner {
   friend bool operator==(const BucketOwner&, const BucketOwner&) = default;
 };
 
-std::string encode_cluster_object(const std::string& owner);
-// Returns the owner. Errors: kCorrupt, kUnsupported (a later version).
-Result<std::string> parse_cluster_object(std::string_view text);
+std::string encode_cluster_object(const BucketOwner& owner);
+// Errors: kCorrupt, kUnsupported (a later version).
+Result<BucketOwner> parse_cluster_object(std::string_view text);
 
 // The cluster id in cluster.json; nullopt if there is no such object. Only reads.
 Result<std::optional<std::string>> read_bucket_owner(ObjectStore& store);

@@ -128,8 +128,6 @@ class Segment {
   // First record in offset order in [from, limit) at or after `time`, of those that can be read.
   // Errors: kCorrupt, kIo, kUnsupported.
   Result<std::optional<Offset>> find_time(Timestamp time, Offset from, Offset limit);
-  // The entry that Kafka's OffsetIndex.lookup gives; for tests and tools.
-  Result<std::optional<OffsetIndex::Entry>> index_entry(Offset target);
   Result<SegmentIndexes> indexes_copy();
   // The transactions that markers of this segment aborted.
   bool has_aborted() const;

@@ -199,11 +199,6 @@ Result<SegmentIndexes> Segment::indexes_copy() {
   return indexes_ != nullptr ? SegmentIndexes(*indexes_) : SegmentIndexes(base_);
 }
 
-Result<std::optional<OffsetIndex::Entry>> Segment::index_entry(Offset target) {
-  WEIR_TRY_ASSIGN(const SegmentIndexes indexes, indexes_copy());
-  return indexes.offsets().lookup(target);
-}
-
 // --- Offsets
 
 // Walks from `entry` (or the start) to the batch that ends at or behind `target`. Damage before the

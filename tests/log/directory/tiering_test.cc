@@ -315,7 +315,7 @@ TEST_F(Tiering, NothingIsWrittenToAMisconfiguredBucket) {
   bucket.set_ignores_conditions(true);
   EXPECT_EQ(refusal(), Errc::kUnsupported);
   bucket.set_ignores_conditions(false);
-  bucket.set_object(std::string(kClusterKey), encode_cluster_object("another"));
+  bucket.set_object(std::string(kClusterKey), encode_cluster_object({"another"}));
   EXPECT_EQ(refusal(), Errc::kInvalidConfig);
   bucket.erase_object(std::string(kClusterKey));
   EXPECT_TRUE(succeeds(tier()));

@@ -97,10 +97,10 @@ class Rolls : public ::testing::TestWithParam<RollsCase> {
       SCOPED_TRACE(offset.value());
       const std::shared_ptr<Segment> segment = segment_of(partition, offset);
       EXPECT_EQ(segment_file_name(segment->base_offset(), kLogSuffix), lookup["segment"]);
-      const auto entry = segment->index_entry(offset);
-      ASSERT_TRUE(entry.ok());
+      const auto indexes = segment->indexes_copy();
+      ASSERT_TRUE(indexes.ok());
       const OffsetIndex::Entry found =
-          entry->value_or(OffsetIndex::Entry{segment->base_offset(), 0});
+          indexes->offsets().lookup(offset).value_or(OffsetIndex::Entry{segment->base_offset(), 0});
       EXPECT_EQ(found.last_offset.value(), lookup["indexOffset"].get<std::int64_t>());
       EXPECT_EQ(found.position, lookup["indexPosition"].get<std::uint64_t>());
       const auto position = segment->locate(offset);

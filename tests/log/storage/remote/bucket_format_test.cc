@@ -86,7 +86,7 @@ TEST_F(Bucket, RefusesAnotherOwnerWithoutWriting) {
 TEST_F(Bucket, RefusesTheLoserOfARaceForThePrefix) {
   bucket_.set_fault_hook([this](MemoryBucket::Operation operation, const std::string& key) {
     if (operation == MemoryBucket::Operation::kPut && key == kClusterKey) {
-      bucket_.set_object(key, encode_cluster_object("other"));
+      bucket_.set_object(key, encode_cluster_object({"other"}));
     }
     return Fault::kNone;
   });
