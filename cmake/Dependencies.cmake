@@ -1,5 +1,6 @@
 # Every third-party package in one place. RocksDB is found last: its config puts modules for TBB, zstd
 # and lz4 on CMAKE_MODULE_PATH that change what later calls find.
+include(${CMAKE_CURRENT_LIST_DIR}/ImportLibrary.cmake)
 find_package(Threads REQUIRED)
 find_package(fmt 9 REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED)
@@ -18,16 +19,10 @@ if(NOT WEIR_DEMO_ONLY)
   find_package(OpenSSL 3 REQUIRED)
   pkg_check_modules(weir_rdkafka REQUIRED IMPORTED_TARGET rdkafka>=2.0.2)
   # On Debian 13, pkg-config needs most of a minute for RE2's dependencies on Abseil. Weir calls none of them.
-  find_library(WEIR_RE2_LIBRARY re2 REQUIRED)
-  find_path(WEIR_RE2_INCLUDE_DIR re2/re2.h REQUIRED)
-  add_library(weir_re2::re2 UNKNOWN IMPORTED)
-  set_target_properties(weir_re2::re2 PROPERTIES IMPORTED_LOCATION "${WEIR_RE2_LIBRARY}"
-    INTERFACE_INCLUDE_DIRECTORIES "${WEIR_RE2_INCLUDE_DIR}")
+  weir_import_library(re2 re2/re2.h)
 endif()
 # Debian ships neither a CMake nor a pkg-config file for cctz.
-find_library(WEIR_CCTZ_LIBRARY cctz REQUIRED)
-add_library(weir_cctz::cctz UNKNOWN IMPORTED)
-set_target_properties(weir_cctz::cctz PROPERTIES IMPORTED_LOCATION "${WEIR_CCTZ_LIBRARY}")
+weir_import_library(cctz)
 set(weir_saved_module_path "${CMAKE_MODULE_PATH}")
 find_package(RocksDB REQUIRED)
 set(CMAKE_MODULE_PATH "${weir_saved_module_path}")

@@ -46,7 +46,7 @@ configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
 # Every release builds the programs of all earlier ones (tests/released).
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/weirConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/weirConfig.cmake ${PROJECT_BINARY_DIR}/weirConfigVersion.cmake
-        DESTINATION ${weir_package_dir})
+        ${PROJECT_SOURCE_DIR}/cmake/ImportLibrary.cmake DESTINATION ${weir_package_dir})
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/apps/lib/console/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/weir
         COMPONENT programs)
