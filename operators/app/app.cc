@@ -182,6 +182,8 @@ Status App::Impl::open() {
 }
 
 Status App::Impl::start() {
+  WEIR_TRY(check_process());
+  WEIR_TRY(log_ != nullptr ? log_->check_process() : Status());
   const auto refuse = [this] {
     return Error(
         Errc::kInvalidArgument,

@@ -563,6 +563,7 @@ Result<std::unique_ptr<SessionProcessor>> open_sessions(Backend& backend, const 
                                                         SessionProcessorOptions options,
                                                         SessionHandlers handlers,
                                                         SessionHost host) {
+  WEIR_TRY(HostOwned::check_process_of(backend));
   if (options.isolation_level == "read_committed" && !may_have_transactions(backend)) {
     options.isolation_level = "read_uncommitted";  // it need not know a last stable offset
   }

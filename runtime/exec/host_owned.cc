@@ -26,6 +26,13 @@ struct ExitProbe {
   }
 };
 
+Error inherited_from(int process) {
+  return Error(Errc::kClosed,
+               fmt::format("this object belongs to process {}, and a forked child cannot use it; "
+                           "fork before opening the log",
+                           process));
+}
+
 void destroy(HostOwned* object) {
   void* const memory = dynamic_cast<void*>(object);
   object->~HostOwned();
@@ -94,17 +101,13 @@ void HostOwned::release() {
 }
 
 Status HostOwned::check_process() const {
-  if (g_process != process_) {
-    return Error(Errc::kClosed,
-                 fmt::format("this object belongs to process {}, and a forked child cannot use it; "
-                             "fork before opening the log",
-                             process_));
-  }
-  return {};
+  return g_process == process_ ? Status() : Status(inherited_from(process_));
 }
 
 Status HostOwned::check_attended() const {
-  WEIR_TRY(check_process());
+  if (::getpid() != process_) {  // also after _Fork(), which runs no handlers
+    return inherited_from(process_);
+  }
   if (g_has_user_code_exited) {
     return Error(Errc::kClosed,
                  "a function that Weir called has called exit(); the next start recovers as after "

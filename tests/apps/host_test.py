@@ -64,11 +64,13 @@ class Children(HostCase):
             with self.subTest(role):
                 self.clear()
                 self.assertEqual(self.host("exiting-child", role), [
-                    "running", "step CLOSED", "sessions CLOSED", "stop CLOSED", "close CLOSED", "child exit 7",
-                    "served", "still running"])
+                    "running", "start CLOSED", "step CLOSED", "sessions CLOSED", "stop CLOSED", "close CLOSED",
+                    "child exit 7", "served", "still running"])
 
     def test_the_clients_of_a_child_refuse_calls_and_do_not_leave_their_groups(self):
-        refused = [f"{call} CLOSED" for call in ("send", "send_sync", "sender", "poll", "close")]
+        refused = [f"{call} CLOSED" for call in (
+            "send", "send_sync", "sender", "poll", "close", "new producer", "new remote producer", "new consumer",
+            "new remote consumer", "new sessions", "new app")]
         self.assertEqual(self.host("child-of-clients"), [*refused, "child exit 7", "commit ok", "commit ok"])
 
 

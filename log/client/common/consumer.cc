@@ -34,6 +34,7 @@ std::size_t ConsumerRecords::count() const {
 }
 
 Result<std::unique_ptr<Consumer>> Consumer::open(Backend& backend, ConsumerOptions options) {
+  WEIR_TRY(Fetches::check_process_of(backend));
   WEIR_TRY_ASSIGN(const OffsetReset reset, OffsetReset::parse(options.auto_offset_reset));
   if (options.poll_records_max == 0) {
     return Error(Errc::kInvalidConfig, "max.poll.records is 0; set it to at least 1");
@@ -114,6 +115,7 @@ Status Consumer::assign(const std::vector<TopicPartition>& partitions) {
 }
 
 Status Consumer::assign_topic(const std::string& topic) {
+  WEIR_TRY(check_open());
   WEIR_TRY_ASSIGN(const TopicDescription description, backend_.admin().describe_topic(topic));
   std::vector<TopicPartition> partitions;
   partitions.reserve(static_cast<std::size_t>(description.partitions));

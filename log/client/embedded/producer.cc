@@ -24,6 +24,7 @@ Producer::Producer(std::unique_ptr<ProducerCore> impl,
 Producer::~Producer() = default;
 
 Result<std::unique_ptr<Producer>> Producer::open(EmbeddedLog& log, ProducerOptions options) {
+  WEIR_TRY(ProducerCore::check_process_of(log));
   if (log.state_->directory->read_only()) {
     return Error(Errc::kReadOnly, "a producer needs a log that was opened for writing");
   }
@@ -41,6 +42,7 @@ Result<std::unique_ptr<Producer>> Producer::open(EmbeddedLog& log, ProducerOptio
 }
 
 Result<std::unique_ptr<Producer>> Producer::open(Backend& backend, ProducerOptions options) {
+  WEIR_TRY(ProducerCore::check_process_of(backend));
   auto* shared = dynamic_cast<SharedLog*>(&backend);
   if (auto* embedded =
           shared != nullptr ? shared->embedded() : dynamic_cast<EmbeddedLog*>(&backend)) {

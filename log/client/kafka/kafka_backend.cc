@@ -72,11 +72,13 @@ const std::string& KafkaBackend::cluster_id() const {
 }
 
 Result<std::unique_ptr<RecordSource>> KafkaBackend::make_source(const SourceOptions& options) {
+  WEIR_TRY(state_->check_process());
   return std::unique_ptr<RecordSource>(
       std::make_unique<kafka::KafkaSource>(state_->context, options));
 }
 
 Result<std::unique_ptr<RecordSink>> KafkaBackend::make_sink(const SinkOptions& options) {
+  WEIR_TRY(state_->check_process());
   return kafka::KafkaSink::create(state_->context, state_->topics, state_->partitions, options);
 }
 
@@ -86,6 +88,7 @@ Result<std::unique_ptr<Group>> KafkaBackend::make_group(const std::string& group
 
 Result<std::unique_ptr<Group>> KafkaBackend::make_group_member(const std::string& group_id,
                                                                const GroupOptions& options) {
+  WEIR_TRY(state_->check_process());
   if (group_id.empty() || group_id.find('\0') != std::string::npos) {
     return Error(Errc::kInvalidArgument, "a group id must not be empty or contain a NUL character");
   }

@@ -259,6 +259,7 @@ Status exiting_child(const std::string& variant) {
   g_watch = watch_termination_signals([](int) {});
   const pid_t child = ::fork();
   if (child == 0) {
+    say("start", g_app->start());
     say("step", g_app->run_once(kStep));
     say("sessions", g_sessions->run_once(kStep));
     say("stop", g_app->stop(kPatience));
@@ -298,6 +299,12 @@ Status child_of_clients(const std::string& /*variant*/) {
     say("sender", sender->send(kIn, "key", "lost"));
     say("poll", embedded_consumer->poll(kStep).status());
     say("close", remote_consumer->close());
+    say("new producer", log::Producer::open(*g_log).status());
+    say("new remote producer", log::Producer::open(*remote).status());
+    say("new consumer", log::Consumer::open(*g_log, {}).status());
+    say("new remote consumer", log::Consumer::open(*remote, {}).status());
+    say("new sessions", open_sessions());
+    say("new app", start_app());
     embedded_consumer.reset();
     remote_consumer.reset();
     remote.reset();

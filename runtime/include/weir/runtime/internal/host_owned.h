@@ -47,6 +47,12 @@ class HostOwned {
 
   // Fast enough for every record. Errors: kClosed in the child of a fork().
   Status check_process() const;
+  // The same for what a new object would use. Succeeds if `object` is no HostOwned.
+  template <class Interface>
+  static Status check_process_of(const Interface& object) {
+    const auto* const owned = dynamic_cast<const HostOwned*>(&object);
+    return owned != nullptr ? owned->check_process() : Status();
+  }
   // For a call that would wait for the object's threads. Errors: kClosed where `delete` does nothing.
   Status check_attended() const;
 
