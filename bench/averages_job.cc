@@ -7,7 +7,7 @@
 #include <weir/runtime/rng.h>
 #include <weir/state/aggregate_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cmath>
 #include <memory>

@@ -5,7 +5,7 @@
 #include <weir/state/schemas/avro_value.h>
 #include <weir/state/schemas/described_avro.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 // avro: auction bids of about 200 bytes in Avro, against the same bids as JSON.
 

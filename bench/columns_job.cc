@@ -6,7 +6,7 @@
 #include <weir/runtime/rng.h>
 #include <weir/state/json_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cmath>

@@ -8,7 +8,7 @@
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/rng.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -7,7 +7,7 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

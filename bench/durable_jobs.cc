@@ -7,7 +7,7 @@
 
 #include <weir/runtime/executor.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

@@ -9,7 +9,7 @@
 #include <weir/runtime/murmur2.h>
 #include <weir/runtime/rng.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <future>

@@ -5,7 +5,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/strand.hpp>
 #include <boost/asio/thread_pool.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <tbb/task_group.h>
 
 #include <algorithm>

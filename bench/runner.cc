@@ -2,7 +2,7 @@
 
 #include <weir/runtime/file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

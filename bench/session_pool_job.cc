@@ -5,7 +5,7 @@
 
 #include <weir/operators/session.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

@@ -1,6 +1,6 @@
 #include "bench/session_rig.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

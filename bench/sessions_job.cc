@@ -8,7 +8,7 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/testing/manual_clock.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

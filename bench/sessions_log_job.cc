@@ -5,7 +5,7 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 #include "bench/jobs.h"
 #include "bench/store_fixture.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <memory>

@@ -3,7 +3,7 @@
 
 #include <weir/runtime/clock.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -12,7 +12,7 @@
 #include <weir/runtime/endian.h>
 
 #include <boost/unordered/unordered_flat_map.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

@@ -4,7 +4,7 @@
 What is refused:
   - an include of a folder that the table does not allow;
   - another folder's internal header, and a quoted path that does not start at the project's root;
-  - in a public header: anything but the standard library, <fmt/core.h> and public headers;
+  - in a public header: anything but the standard library, <fmt/format.h> and public headers;
   - a third-party library in a folder that must not know it;
   - production code that includes what is for tests;
   - inside log/ and operators/, an include against the order of their parts;
@@ -73,7 +73,7 @@ THIRD_PARTY = {
     "CLI": ("CLI11", set()),
     "nlohmann": ("nlohmann-json", {"log", "state", "operators"}),
 }
-PUBLIC_THIRD_PARTY = {"fmt/core.h"}
+PUBLIC_THIRD_PARTY = {"fmt/format.h"}
 # The header for applications. It may include every library, and no library may include it.
 UMBRELLA = pathlib.Path("operators/include/weir/weir.h")
 # Opt-in public headers and the third-party header that each may include.
@@ -176,7 +176,7 @@ def check_third_party(relative, included):
     folder = relative.parts[0]
     if is_public(relative):
         if "/" in included and included not in PUBLIC_THIRD_PARTY and included != OPT_IN.get(relative):
-            return f"public headers stay light: the standard library and <fmt/core.h>, not <{included}>"
+            return f"public headers stay light: the standard library and <fmt/format.h>, not <{included}>"
         return None
     for prefix, (name, allowed) in THIRD_PARTY.items():
         if included.startswith(prefix + "/") or included.startswith(prefix + "."):

@@ -5,7 +5,7 @@
 
 #include <weir/state/aggregate_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <iterator>
 #include <utility>

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/crc32c.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cerrno>

@@ -2,7 +2,7 @@
 
 #include "apps/input/ascii.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

@@ -4,7 +4,7 @@
 #include "apps/cli/escape.h"
 #include "apps/input/ascii.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

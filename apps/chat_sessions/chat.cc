@@ -2,7 +2,7 @@
 
 #include <weir/runtime/session_hash.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <charconv>

@@ -4,7 +4,7 @@
 #include "apps/chat_sessions/trip.h"
 #include "apps/cli/topic_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 #include <set>

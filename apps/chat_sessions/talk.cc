@@ -22,7 +22,7 @@
 #include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

@@ -1,6 +1,6 @@
 #include "apps/chat_sessions/trip.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

@@ -3,7 +3,7 @@
 #include "apps/cli/byte_search.h"
 #include "apps/cli/text_decoder.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

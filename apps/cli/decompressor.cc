@@ -1,6 +1,6 @@
 #include "apps/cli/decompressor.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

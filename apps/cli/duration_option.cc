@@ -1,7 +1,7 @@
 #include "apps/cli/window_text.h"
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <charconv>

@@ -3,7 +3,7 @@
 #include "apps/cli/escape.h"
 #include "apps/cli/output.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdio>
 

@@ -1,6 +1,6 @@
 #include "apps/cli/json_text.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 

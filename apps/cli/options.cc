@@ -9,7 +9,7 @@
 #include <weir/runtime/settings.h>
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <csignal>

@@ -1,6 +1,5 @@
 #include "apps/cli/output_topic.h"
 
-#include <fmt/core.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/clock.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <fstream>

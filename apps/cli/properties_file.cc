@@ -3,7 +3,7 @@
 #include "apps/cli/input_file.h"
 #include "apps/cli/line_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/memory_budget.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

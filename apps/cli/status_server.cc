@@ -8,7 +8,7 @@
 #include <weir/runtime/http_settings.h>
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 namespace {

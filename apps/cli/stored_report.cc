@@ -2,7 +2,7 @@
 
 #include "apps/cli/output.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdio>
 

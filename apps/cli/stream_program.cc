@@ -23,7 +23,6 @@
 #include <weir/runtime/thread_annotations.h>
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 

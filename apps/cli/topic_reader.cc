@@ -1,6 +1,6 @@
 #include "apps/cli/topic_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 namespace {

@@ -1,7 +1,7 @@
 #include "apps/cli/unsigned_options.h"
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <string>
 

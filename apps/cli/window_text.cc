@@ -1,7 +1,7 @@
 #include "apps/cli/window_text.h"
 
 #include <fmt/chrono.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 

@@ -2,7 +2,7 @@
 
 #include <weir/operators/stream_builder.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 

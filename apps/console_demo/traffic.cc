@@ -6,7 +6,7 @@
 #include <weir/registry/builtin_registry.h>
 #include <weir/state/schemas/avro_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <utility>

@@ -5,7 +5,7 @@
 #include <weir/operators/task_time.h>
 #include <weir/runtime/clock.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -5,7 +5,7 @@
 
 #include <weir/operators/internal/time_pattern.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <chrono>

@@ -6,7 +6,7 @@
 #include <weir/operators/internal/time_zone.h>
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

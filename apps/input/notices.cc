@@ -2,7 +2,7 @@
 
 #include "apps/cli/escape.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/json_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

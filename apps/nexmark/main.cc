@@ -9,7 +9,7 @@
 #include <weir/operators/stream_builder.h>
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include "apps/cli/json_lines.h"
 #include "apps/orders/revenue.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>

@@ -9,7 +9,7 @@
 #include <weir/operators/stream_builder.h>
 #include <weir/state/aggregate_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <atomic>
 #include <iterator>

@@ -1,6 +1,6 @@
 #include "apps/orders/revenue.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

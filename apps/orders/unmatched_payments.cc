@@ -5,7 +5,7 @@
 
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -9,7 +9,7 @@
 
 #include <weir/operators/application_state.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -11,7 +11,7 @@
 #include <weir/runtime/session_settings.h>
 #include <weir/state/registry/schema_registry_client.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

@@ -11,7 +11,7 @@
 #include <weir/console/console.h>
 #include <weir/runtime/http_endpoint.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <atomic>
 #include <csignal>

@@ -13,7 +13,7 @@
 #include <weir/runtime/internal/pause.h>
 #include <weir/runtime/internal/split_key_watch.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

@@ -8,7 +8,7 @@
 
 #include <weir/operators/dead_letters.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <optional>
 

@@ -8,7 +8,7 @@
 #include <weir/log/settings.h>
 #include <weir/runtime/http_settings.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 #include <string_view>

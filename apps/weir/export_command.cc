@@ -16,7 +16,7 @@
 #include <weir/log/internal/remote_waits.h>
 #include <weir/log/kafka_backend.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <atomic>
 

@@ -9,7 +9,6 @@
 
 #include <weir/runtime/settings.h>
 
-#include <fmt/core.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 

@@ -5,7 +5,7 @@
 #include <weir/runtime/internal/growth_record.h>
 #include <weir/runtime/internal/pause.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

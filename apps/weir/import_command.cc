@@ -10,7 +10,7 @@
 #include <weir/import/postgres_source.h>
 #include <weir/runtime/http_endpoint.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include "apps/lib/export/core/json_splitter.h"
 #include "apps/weir/serde_text.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>

@@ -7,7 +7,7 @@
 #include "apps/input/input_paths.h"
 #include "apps/input/text_value.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 #include <utility>

@@ -4,7 +4,7 @@
 
 #include <weir/log/bucket_takeover.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 

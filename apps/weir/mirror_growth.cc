@@ -2,7 +2,7 @@
 
 #include "apps/weir/growth_driver.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "apps/weir/mirror_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <queue>

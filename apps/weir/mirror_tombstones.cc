@@ -1,6 +1,6 @@
 #include "apps/weir/mirror_tombstones.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

@@ -1,6 +1,6 @@
 #include "apps/weir/mirror_writer.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 

@@ -2,7 +2,7 @@
 
 #include "apps/cli/iso_time.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 

@@ -7,7 +7,7 @@
 
 #include <weir/state/schemas/record_converter.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

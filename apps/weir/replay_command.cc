@@ -12,7 +12,7 @@
 #include <weir/runtime/internal/split_key_watch.h>
 #include <weir/runtime/internal/topic_growth.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

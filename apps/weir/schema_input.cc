@@ -4,7 +4,7 @@
 #include "apps/lib/export/core/json_splitter.h"
 #include "apps/weir/schema_commands.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>

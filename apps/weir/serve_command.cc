@@ -16,7 +16,7 @@
 #include <weir/runtime/http_settings.h>
 #include <weir/runtime/memory_origin.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <atomic>
 #include <csignal>

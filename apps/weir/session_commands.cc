@@ -6,7 +6,7 @@
 
 #include <weir/operators/session_status.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>

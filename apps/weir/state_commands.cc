@@ -11,7 +11,7 @@
 #include <weir/state/schemas/avro_stored.h>
 #include <weir/state/schemas/parsed_schema.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::cli {
 namespace {

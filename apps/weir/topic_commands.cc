@@ -15,7 +15,7 @@
 #include <weir/runtime/internal/key_sample.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

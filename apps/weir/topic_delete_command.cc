@@ -4,7 +4,7 @@
 
 #include <weir/operators/application_state.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iostream>

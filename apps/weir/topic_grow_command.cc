@@ -12,7 +12,7 @@
 #include <weir/runtime/internal/growth_record.h>
 #include <weir/runtime/internal/key_sample.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

@@ -7,7 +7,7 @@
 #include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -6,7 +6,7 @@
 
 #include <weir/log/server.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <termios.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 #include <weir/runtime/internal/growth_record.h>
 #include <weir/runtime/internal/partition_scanner.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include "apps/cli/text_decoder.h"
 #include "apps/word_count/words.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::word_count {
 namespace {

@@ -6,7 +6,7 @@
 #include <weir/runtime/endian.h>
 #include <weir/state/serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -10,7 +10,7 @@
 #include <weir/runtime/thread_annotations.h>
 #include <weir/weir.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

@@ -3,7 +3,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/weir.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

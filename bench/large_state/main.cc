@@ -5,7 +5,7 @@
 #include <weir/runtime/rng.h>
 
 #include <boost/unordered/unordered_flat_map.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <fstream>

@@ -1,6 +1,6 @@
 #include "log/directory/bucket_lease.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

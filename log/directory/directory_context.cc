@@ -1,6 +1,6 @@
 #include "log/directory/directory_context.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

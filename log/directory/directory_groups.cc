@@ -2,7 +2,7 @@
 
 #include "log/directory/directory_coordinators.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <memory>

@@ -6,7 +6,7 @@
 
 #include <weir/runtime/file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

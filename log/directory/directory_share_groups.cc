@@ -3,7 +3,7 @@
 #include "log/coordinator/group/share_group_service.h"
 #include "log/directory/directory_coordinators.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

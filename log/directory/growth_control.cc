@@ -3,7 +3,7 @@
 #include "log/directory/growth_rules.h"
 #include "log/storage/partition/partition_view.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

@@ -4,7 +4,7 @@
 #include "log/format/metadata/config_records.h"
 #include "log/storage/partition/topic_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <ranges>
 #include <utility>

@@ -4,7 +4,7 @@
 #include "log/format/record/text_fields.h"
 #include "log/storage/partition/leader_epoch_cache.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

@@ -2,7 +2,7 @@
 
 #include "log/storage/remote/remote_offsets.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <sstream>

@@ -6,7 +6,7 @@
 #include "log/directory/topic_rules.h"
 #include "log/storage/partition/topic_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

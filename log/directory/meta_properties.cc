@@ -3,7 +3,7 @@
 #include "log/format/record/text_fields.h"
 #include "log/storage/partition/log_checkpoints.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <optional>
 

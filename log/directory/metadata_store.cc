@@ -2,7 +2,7 @@
 
 #include "log/directory/membership.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

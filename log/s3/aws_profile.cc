@@ -2,7 +2,7 @@
 
 #include <weir/runtime/internal/text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>

@@ -6,7 +6,7 @@
 
 #include <weir/runtime/internal/text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -2,7 +2,7 @@
 
 #include "log/s3/aws_endpoints.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <arpa/inet.h>

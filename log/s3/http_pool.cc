@@ -1,6 +1,6 @@
 #include "log/s3/http_pool.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

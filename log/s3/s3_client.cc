@@ -4,7 +4,7 @@
 
 #include <weir/runtime/retry_policy.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log::s3 {
 namespace {

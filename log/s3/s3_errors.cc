@@ -2,7 +2,7 @@
 
 #include "log/s3/xml_element.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

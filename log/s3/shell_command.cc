@@ -2,7 +2,7 @@
 
 #include <weir/runtime/clock.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <cerrno>

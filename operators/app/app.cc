@@ -16,7 +16,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_origin.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

@@ -12,7 +12,7 @@
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

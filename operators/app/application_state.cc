@@ -9,7 +9,7 @@
 #include <weir/runtime/internal/lock_probe.h>
 #include <weir/runtime/settings.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "operators/app/drop_metrics.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 

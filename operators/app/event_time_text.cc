@@ -2,7 +2,7 @@
 #include <weir/runtime/json_text.h>
 
 #include <fmt/chrono.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <ctime>
 

@@ -7,7 +7,7 @@
 
 #include <weir/operators/task_time.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -9,7 +9,7 @@
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "operators/app/late_warnings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include <weir/state/internal/type_layout.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

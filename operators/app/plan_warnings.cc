@@ -4,7 +4,7 @@
 
 #include <weir/operators/internal/window_node.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>

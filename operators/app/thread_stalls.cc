@@ -2,7 +2,7 @@
 
 #include "operators/commit/guarantee.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

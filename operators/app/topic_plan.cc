@@ -3,7 +3,7 @@
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/commit/state_topics.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -5,7 +5,7 @@
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/lane_map.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "operators/commit/restorer.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -6,7 +6,7 @@
 #include <weir/runtime/internal/session_claim.h>
 #include <weir/state/serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <unordered_map>

@@ -1,6 +1,6 @@
 #include "operators/commit/start_offset.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 

@@ -2,7 +2,7 @@
 
 #include <weir/runtime/rng.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <unistd.h>
 #include <utility>

@@ -6,7 +6,7 @@
 #include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 namespace {

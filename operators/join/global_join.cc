@@ -3,7 +3,7 @@
 
 #include <weir/operators/global_table.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 // Global tables in the plan, and the lookups of tasks in them.
 

@@ -4,7 +4,7 @@
 #include "operators/plan/join_step.h"
 #include "operators/plan/record_path.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

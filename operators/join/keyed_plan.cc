@@ -3,7 +3,7 @@
 
 #include <weir/operators/internal/keyed_node.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <span>

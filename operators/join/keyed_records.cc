@@ -2,7 +2,7 @@
 
 #include "operators/task/byte_fields.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 #include "operators/join/stream_join.h"
 #include "operators/join/unmatched_records.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

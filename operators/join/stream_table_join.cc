@@ -8,7 +8,7 @@
 #include <weir/operators/internal/processor_host.h>
 #include <weir/operators/internal/row_prefetcher.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -6,7 +6,7 @@
 
 #include <weir/operators/internal/time_order.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 
 #include <weir/operators/timer_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -4,7 +4,7 @@
 #include <weir/operators/lanes.h>
 #include <weir/runtime/assert.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

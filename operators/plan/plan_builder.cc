@@ -7,7 +7,7 @@
 #include <weir/operators/topic.h>
 #include <weir/runtime/assert.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 
 #include <weir/state/field_codec.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 #include <weir/runtime/murmur2.h>
 #include <weir/state/headers_value.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 
 #include <weir/operators/application_state.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 namespace weir::internal {

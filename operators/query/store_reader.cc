@@ -8,7 +8,7 @@
 #include <weir/runtime/memory_budget.h>
 #include <weir/state/checkpoint_validity.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

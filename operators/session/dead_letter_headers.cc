@@ -3,7 +3,7 @@
 #include <weir/operators/session.h>
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -6,7 +6,7 @@
 #include <weir/operators/dead_letters.h>
 #include <weir/runtime/internal/history.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 #include <vector>

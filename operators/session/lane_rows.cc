@@ -2,7 +2,7 @@
 #include <weir/runtime/endian.h>
 #include <weir/state/layout_compatibility.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 #include <weir/operators/internal/lane_timers.h>
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

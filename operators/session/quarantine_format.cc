@@ -3,7 +3,7 @@
 #include <weir/runtime/endian.h>
 #include <weir/state/serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <charconv>

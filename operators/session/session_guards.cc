@@ -3,7 +3,7 @@
 #include "operators/session/session_partition.h"
 #include "operators/upgrade/accepted_changes.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <utility>

@@ -1,6 +1,6 @@
 #include <weir/operators/session_status.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -5,7 +5,7 @@
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

@@ -27,7 +27,7 @@
 #include <weir/runtime/memory_origin.h>
 #include <weir/runtime/release_pacer.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>

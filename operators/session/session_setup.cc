@@ -10,7 +10,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/runtime/session_settings.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 namespace {

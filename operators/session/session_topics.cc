@@ -1,6 +1,6 @@
 #include "operators/session/session_topics.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

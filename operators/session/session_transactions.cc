@@ -8,7 +8,7 @@
 #include <weir/runtime/assert.h>
 #include <weir/runtime/clock.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

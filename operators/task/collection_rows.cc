@@ -1,7 +1,7 @@
 #include <weir/operators/internal/collection_rows.h>
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 namespace {

@@ -4,7 +4,7 @@
 #include <weir/operators/internal/distinct.h>
 #include <weir/operators/internal/store_cache.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include <weir/operators/task_time.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <utility>

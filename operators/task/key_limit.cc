@@ -3,7 +3,7 @@
 #include <weir/operators/internal/key_limit.h>
 #include <weir/operators/internal/store_cache.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <list>
 #include <map>

@@ -2,7 +2,7 @@
 
 #include <weir/operators/internal/keyed_core.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

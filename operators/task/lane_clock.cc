@@ -6,7 +6,7 @@
 #include <weir/operators/internal/sink_buffer.h>
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/internal/text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

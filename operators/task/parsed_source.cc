@@ -1,7 +1,7 @@
 #include <weir/operators/internal/parsed_source.h>
 #include <weir/runtime/json_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 

@@ -3,7 +3,6 @@
 
 #include <weir/operators/internal/processor_host.h>
 
-#include <fmt/core.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 

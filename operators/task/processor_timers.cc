@@ -5,7 +5,7 @@
 
 #include <weir/operators/internal/processor_stores.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

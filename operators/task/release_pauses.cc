@@ -3,7 +3,7 @@
 #include "operators/task/byte_fields.h"
 #include "operators/task/release_isolation.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

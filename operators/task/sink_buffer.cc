@@ -7,7 +7,7 @@
 #include <weir/runtime/murmur2.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

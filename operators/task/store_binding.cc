@@ -3,7 +3,7 @@
 #include <weir/operators/internal/store_binding.h>
 #include <weir/runtime/assert.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 

@@ -6,7 +6,7 @@
 #include <weir/operators/internal/store_cache.h>
 #include <weir/operators/internal/table_ttl.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <memory>

@@ -5,7 +5,7 @@
 #include <weir/runtime/assert.h>
 #include <weir/runtime/internal/keyed_sink.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <exception>

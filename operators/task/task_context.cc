@@ -2,7 +2,7 @@
 #include <weir/operators/internal/sink_nodes.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>

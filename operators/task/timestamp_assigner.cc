@@ -2,7 +2,7 @@
 
 #include "operators/task/time_plan.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

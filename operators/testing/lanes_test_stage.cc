@@ -5,7 +5,7 @@
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <semaphore>

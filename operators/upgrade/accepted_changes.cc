@@ -2,7 +2,7 @@
 
 #include "operators/plan/plan.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

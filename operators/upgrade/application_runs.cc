@@ -3,7 +3,7 @@
 
 #include <weir/operators/internal/application_runs.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <sstream>

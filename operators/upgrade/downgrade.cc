@@ -6,7 +6,7 @@
 
 #include <weir/runtime/commit_metadata.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <vector>

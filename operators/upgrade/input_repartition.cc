@@ -5,7 +5,7 @@
 
 #include <weir/operators/internal/sink_nodes.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

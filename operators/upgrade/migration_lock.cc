@@ -4,7 +4,7 @@
 
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 

@@ -1,6 +1,6 @@
 #include "operators/upgrade/move_check.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <numeric>

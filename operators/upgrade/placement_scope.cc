@@ -4,7 +4,7 @@
 
 #include <weir/state/row_key.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

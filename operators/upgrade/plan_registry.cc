@@ -2,7 +2,7 @@
 
 #include "operators/commit/log_scan.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

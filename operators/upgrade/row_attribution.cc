@@ -5,7 +5,7 @@
 #include <weir/state/row_key.h>
 #include <weir/state/serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

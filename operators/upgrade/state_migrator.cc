@@ -9,7 +9,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/state/layout_compatibility.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>

@@ -5,7 +5,7 @@
 #include <weir/runtime/internal/growth_gate.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "operators/window/calendar.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

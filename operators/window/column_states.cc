@@ -4,7 +4,7 @@
 #include <weir/operators/internal/column_values.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <bit>

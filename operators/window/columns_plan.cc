@@ -3,7 +3,7 @@
 
 #include <weir/operators/internal/column_nodes.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 namespace {

@@ -3,7 +3,7 @@
 #include <weir/operators/parse_time.h>
 #include <weir/runtime/json_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

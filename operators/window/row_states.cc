@@ -4,7 +4,7 @@
 #include <weir/operators/internal/store_cache.h>
 #include <weir/state/timed_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

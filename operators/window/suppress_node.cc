@@ -4,7 +4,7 @@
 
 #include <weir/operators/internal/suppress_node.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

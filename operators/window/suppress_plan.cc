@@ -5,7 +5,7 @@
 #include <weir/operators/internal/suppress_node.h>
 #include <weir/operators/internal/window_node.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

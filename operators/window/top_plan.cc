@@ -5,7 +5,7 @@
 #include <weir/operators/internal/table_top.h>
 #include <weir/operators/internal/top_nodes.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 namespace {

@@ -3,7 +3,7 @@
 #include <weir/operators/internal/processor_host.h>
 #include <weir/state/row_key.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

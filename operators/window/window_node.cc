@@ -3,7 +3,7 @@
 
 #include <weir/operators/internal/window_plan.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 namespace {

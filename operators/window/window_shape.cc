@@ -1,6 +1,6 @@
 #include "operators/window/window_shape.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include <weir/runtime/internal/key_sample.h>
 #include <weir/runtime/internal/partition_scanner.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

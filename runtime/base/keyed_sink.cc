@@ -1,6 +1,6 @@
 #include <weir/runtime/internal/keyed_sink.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 

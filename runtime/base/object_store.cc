@@ -1,6 +1,6 @@
 #include <weir/runtime/object_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>

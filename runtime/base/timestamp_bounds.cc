@@ -1,6 +1,6 @@
 #include <weir/runtime/timestamp_bounds.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir {
 

@@ -2,7 +2,7 @@
 #include <weir/runtime/murmur2.h>
 
 #include <boost/crc.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 

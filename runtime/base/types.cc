@@ -1,7 +1,7 @@
 #include <weir/runtime/internal/text.h>
 #include <weir/runtime/types.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir {
 

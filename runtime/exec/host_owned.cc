@@ -1,7 +1,7 @@
 #include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <pthread.h>
 #include <unistd.h>

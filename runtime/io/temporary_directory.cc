@@ -1,6 +1,6 @@
 #include <weir/runtime/internal/temporary_directory.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cerrno>
 #include <cstdlib>

@@ -4,7 +4,7 @@
 #include <weir/runtime/internal/text.h>
 #include <weir/runtime/varint.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -1,7 +1,7 @@
 #include <weir/runtime/lane_map.h>
 #include <weir/runtime/varint.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -4,7 +4,7 @@
 #include <weir/runtime/rng.h>
 #include <weir/runtime/session_hash.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstring>

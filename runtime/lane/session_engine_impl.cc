@@ -5,7 +5,7 @@
 #include <weir/runtime/release_pacer.h>
 #include <weir/runtime/session_settings.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <exception>

@@ -4,7 +4,7 @@
 #include <weir/runtime/memory_budget.h>
 #include <weir/runtime/memory_origin.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <unistd.h>

@@ -4,7 +4,7 @@
 #include <weir/runtime/settings.h>
 #include <weir/runtime/varint.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,7 @@
 #include <weir/runtime/testing/memory_object_store.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <atomic>

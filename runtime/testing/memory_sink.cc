@@ -2,7 +2,7 @@
 
 #include <weir/runtime/internal/keyed_sink.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>

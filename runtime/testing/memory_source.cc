@@ -1,6 +1,6 @@
 #include "runtime/testing/memory_log.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

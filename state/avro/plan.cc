@@ -2,7 +2,7 @@
 
 #include "state/avro/schema_text.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

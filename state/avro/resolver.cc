@@ -1,7 +1,7 @@
 #include "state/avro/binary.h"
 #include "state/avro/plan.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::avro {
 namespace detail {

@@ -1,7 +1,7 @@
 #include "state/avro/schema_parser.h"
 #include "state/avro/schema_text.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 

@@ -3,7 +3,7 @@
 #include "state/avro/json_encoder.h"
 #include "state/avro/schema_text.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

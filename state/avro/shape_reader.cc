@@ -4,7 +4,7 @@
 #include <weir/state/schemas/avro_shape.h>
 #include <weir/state/serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::avro::detail {
 namespace {

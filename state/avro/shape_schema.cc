@@ -3,7 +3,7 @@
 
 #include <weir/state/schemas/avro_shape.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <deque>

@@ -10,7 +10,7 @@
 #include <weir/state/serde.h>
 #include <weir/state/stored_schemas.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 #include <set>

@@ -1,7 +1,7 @@
 #include <weir/runtime/thread_annotations.h>
 #include <weir/state/checkpoint_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -6,7 +6,7 @@
 
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/metadata.h>
 #include <rocksdb/table.h>

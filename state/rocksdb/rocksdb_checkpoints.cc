@@ -4,7 +4,7 @@
 #include <weir/runtime/internal/host_process.h>
 #include <weir/state/checkpoint_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdio>
 #include <cstdlib>

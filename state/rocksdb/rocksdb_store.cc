@@ -4,7 +4,7 @@
 #include "state/rocksdb/key_format.h"
 #include "state/rocksdb/status_mapping.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <rocksdb/db.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/write_batch.h>

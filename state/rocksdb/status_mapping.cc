@@ -1,6 +1,6 @@
 #include "state/rocksdb/status_mapping.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <string>

@@ -5,7 +5,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/state/schemas/avro_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <atomic>
 

@@ -6,7 +6,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/state/schemas/connect_decoder.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -8,7 +8,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/state/schemas/connect_decoder.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

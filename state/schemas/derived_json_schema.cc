@@ -1,6 +1,6 @@
 #include "state/schemas/derived_json_schema.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <vector>

@@ -5,7 +5,7 @@
 
 #include <weir/state/json_document.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

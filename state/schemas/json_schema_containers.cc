@@ -2,7 +2,7 @@
 
 #include "state/schemas/json_schema_compatibility.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

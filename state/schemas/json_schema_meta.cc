@@ -1,6 +1,6 @@
 #include "state/schemas/json_schema_resources.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <sstream>
 

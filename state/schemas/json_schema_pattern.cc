@@ -3,7 +3,7 @@
 #include "state/schemas/json_schema_pattern_syntax.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <pcre2.h>

@@ -3,7 +3,7 @@
 #include <weir/runtime/internal/text.h>
 #include <weir/state/json_document.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

@@ -5,7 +5,7 @@
 #include <weir/state/schemas/json_schema_serde.h>
 
 #include <boost/core/demangle.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir {
 namespace {

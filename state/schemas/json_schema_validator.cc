@@ -1,6 +1,6 @@
 #include "state/schemas/json_schema_validator.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #include "state/schemas/protobuf_file.h"
 #include "state/schemas/protobuf_json.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 #include <utility>

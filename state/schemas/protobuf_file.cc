@@ -2,7 +2,7 @@
 
 #include "state/schemas/protobuf_imports.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/io/tokenizer.h>

@@ -8,7 +8,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/state/protobuf_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <google/protobuf/dynamic_message.h>
 
 namespace weir::state {

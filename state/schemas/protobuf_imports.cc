@@ -1,6 +1,6 @@
 #include "state/schemas/protobuf_imports.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #include <weir/runtime/json_text.h>
 #include <weir/state/protobuf_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <google/protobuf/stubs/strutil.h>
 #include <google/protobuf/util/field_mask_util.h>
 #include <google/protobuf/util/time_util.h>

@@ -6,7 +6,7 @@
 
 #include <weir/state/schemas/protobuf_registry_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <google/protobuf/message.h>
 
 namespace weir {

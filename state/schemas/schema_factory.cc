@@ -2,7 +2,7 @@
 
 #include <weir/state/schemas/parsed_schema.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>

@@ -1,6 +1,6 @@
 #include <weir/state/schemas/schema_registry.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir {
 

@@ -1,6 +1,6 @@
 #include "state/schemas/serde_cache.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::state {
 namespace {

@@ -1,6 +1,6 @@
 #include "state/schemas/serde_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

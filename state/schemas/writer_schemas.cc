@@ -2,7 +2,7 @@
 
 #include <weir/state/serde_context.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 namespace weir::state {

@@ -3,7 +3,7 @@
 #include <weir/state/json_shape.h>
 #include <weir/state/serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <vector>

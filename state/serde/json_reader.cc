@@ -9,7 +9,7 @@
 #include <weir/state/json_document.h>
 #include <weir/state/json_shape.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include <weir/state/list_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include <weir/state/decimal.h>
 #include <weir/state/serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <cstring>

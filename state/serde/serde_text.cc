@@ -9,7 +9,7 @@
 #include <weir/state/serde_text.h>
 #include <weir/state/stored_schemas.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include <weir/state/stored_schemas.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::internal {
 namespace {

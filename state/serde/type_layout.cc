@@ -1,6 +1,6 @@
 #include <weir/state/internal/type_layout.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 

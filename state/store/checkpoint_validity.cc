@@ -1,6 +1,6 @@
 #include <weir/state/checkpoint_validity.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 

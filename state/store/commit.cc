@@ -10,7 +10,7 @@
 #include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

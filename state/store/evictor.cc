@@ -7,7 +7,7 @@
 
 #include <weir/state/row_key.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

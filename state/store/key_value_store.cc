@@ -11,7 +11,7 @@
 #include <weir/state/key_value_store.h>
 #include <weir/state/row_key.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

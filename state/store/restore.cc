@@ -11,7 +11,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/state/key_value_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

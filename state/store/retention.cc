@@ -7,7 +7,7 @@
 #include <weir/state/row_key.h>
 #include <weir/state/timed_store.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

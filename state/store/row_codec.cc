@@ -6,7 +6,7 @@
 #include <weir/state/headers_value.h>
 #include <weir/state/row_key.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::state {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <weir/state/schemas/avro_value.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

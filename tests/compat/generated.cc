@@ -16,7 +16,7 @@
 #include <weir/operators/app.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <span>

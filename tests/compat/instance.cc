@@ -5,7 +5,7 @@
 #include <weir/operators/app.h>
 #include <weir/operators/stream_builder.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <span>

@@ -7,7 +7,7 @@
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/rng.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

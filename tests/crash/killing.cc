@@ -4,7 +4,7 @@
 
 #include <weir/runtime/file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 #include "tests/runtime/observe/capture.h"
 #include "tests/support/size_of_run.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <array>

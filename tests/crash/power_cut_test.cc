@@ -9,7 +9,7 @@
 #include <weir/runtime/testing/manual_executor.h>
 #include <weir/runtime/testing/memory_file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

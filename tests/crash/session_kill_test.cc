@@ -4,7 +4,7 @@
 
 #include <weir/log/embedded_log.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <string>

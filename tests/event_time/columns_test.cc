@@ -5,7 +5,7 @@
 #include <weir/operators/stream_builder.h>
 #include <weir/state/aggregate_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::test::event_time {
 

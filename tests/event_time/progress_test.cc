@@ -8,7 +8,7 @@
 
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -6,7 +6,7 @@
 #include <weir/runtime/murmur2.h>
 #include <weir/state/aggregate_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

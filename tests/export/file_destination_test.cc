@@ -6,7 +6,7 @@
 #include <weir/export/file_destination.h>
 #include <weir/runtime/testing/memory_file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <algorithm>

@@ -8,7 +8,7 @@
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::fuzz {
 

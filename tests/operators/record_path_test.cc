@@ -4,7 +4,7 @@
 #include <weir/runtime/murmur2.h>
 #include <weir/state/json_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <set>

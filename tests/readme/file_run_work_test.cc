@@ -3,7 +3,7 @@
 #include <weir/operators/internal/user_topics.h>
 #include <weir/state/json_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <atomic>

@@ -3,7 +3,7 @@
 #include <weir/runtime/assert.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <arpa/inet.h>
 #include <functional>

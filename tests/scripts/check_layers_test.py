@@ -79,9 +79,9 @@ class CheckLayers(unittest.TestCase):
         public = "state/include/weir/state/x.h"
         for header in ["boost/asio.hpp", "tbb/parallel_for.h", "oneapi/tbb.h", "rocksdb/db.h",
                        "google/protobuf/message.h", "librdkafka/rdkafka.h", "CLI/CLI.hpp", "nlohmann/json.hpp",
-                       "fmt/format.h", "boost/unordered/unordered_flat_map.hpp"]:
+                       "fmt/ranges.h", "boost/unordered/unordered_flat_map.hpp"]:
             self.assert_refused(public, f"#include <{header}>", "stay light")
-        for header in ["vector", "fmt/core.h", "weir/state/y.h", "weir/runtime/y.h"]:
+        for header in ["vector", "fmt/format.h", "weir/state/y.h", "weir/runtime/y.h"]:
             self.assert_allowed(public, f"#include <{header}>")
 
     def test_public_headers_include_no_internal_ones(self):

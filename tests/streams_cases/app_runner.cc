@@ -10,7 +10,7 @@
 #include <weir/runtime/testing/manual_executor.h>
 #include <weir/runtime/testing/memory_file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

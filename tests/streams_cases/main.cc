@@ -8,7 +8,6 @@
 #include <weir/runtime/logger.h>
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "tests/streams_cases/stores.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::streams_cases {
 namespace {

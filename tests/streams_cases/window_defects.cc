@@ -4,7 +4,7 @@
 #include "tests/streams_cases/values.h"
 #include "tests/support/window_model.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 

@@ -12,7 +12,7 @@
 
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 
 #include <weir/runtime/iso_8601.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>

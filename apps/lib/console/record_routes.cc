@@ -6,7 +6,7 @@
 #include "apps/lib/report/record_scan.h"
 #include "apps/lib/report/record_writer.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <limits>

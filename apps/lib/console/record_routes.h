@@ -3,7 +3,7 @@
 #include "apps/lib/console/route.h"
 #include "apps/lib/report/scan_environment.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 #include <string_view>

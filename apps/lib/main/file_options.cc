@@ -6,7 +6,7 @@
 #include <weir/runtime/http_settings.h>
 
 #include <CLI/CLI.hpp>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <ranges>

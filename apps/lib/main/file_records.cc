@@ -8,7 +8,7 @@
 #include "apps/input/member_names.h"
 #include "apps/input/text_value.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <memory>

@@ -7,7 +7,7 @@
 
 #include <weir/runtime/memory_budget.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <atomic>
 #include <map>

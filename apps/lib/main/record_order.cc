@@ -7,7 +7,7 @@
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <bit>
 #include <utility>

@@ -12,7 +12,7 @@
 #include <weir/runtime/memory_budget.h>
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

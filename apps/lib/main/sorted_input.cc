@@ -7,7 +7,7 @@
 #include "apps/lib/main/file_records.h"
 #include "apps/lib/main/row_fields.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

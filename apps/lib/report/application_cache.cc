@@ -2,7 +2,7 @@
 
 #include "apps/lib/report/application_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::report {
 namespace {

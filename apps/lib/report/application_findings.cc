@@ -5,7 +5,7 @@
 #include "apps/lib/report/application_time.h"
 #include "apps/lib/report/application_topology.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

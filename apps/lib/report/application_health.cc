@@ -10,7 +10,7 @@
 #include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/internal/lock_probe.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "apps/lib/report/application_findings.h"
 #include "apps/lib/report/application_names.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

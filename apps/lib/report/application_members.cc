@@ -3,7 +3,7 @@
 #include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/internal/member_hosts.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <arpa/inet.h>

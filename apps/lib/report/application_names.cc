@@ -1,6 +1,6 @@
 #include "apps/lib/report/application_names.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -8,7 +8,7 @@
 #include <weir/operators/internal/session_families.h>
 #include <weir/operators/session_status.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <future>

@@ -4,7 +4,7 @@
 
 #include <weir/operators/session_status.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -9,7 +9,7 @@
 #include <weir/operators/status_pages.h>
 #include <weir/state/schemas/avro_stored.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 
 #include "apps/lib/report/application_findings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <deque>

@@ -1,6 +1,6 @@
 #include "apps/lib/report/bounded_backend.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

@@ -5,7 +5,7 @@
 #include <weir/log/internal/log_survey.h>
 #include <weir/log/internal/remote_waits.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -2,7 +2,7 @@
 
 #include "apps/lib/report/json_values.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -2,7 +2,7 @@
 
 #include <weir/runtime/internal/job_record.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 #include "apps/lib/report/timed_survey.h"
 #include "apps/lib/report/topic_report.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

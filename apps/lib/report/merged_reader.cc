@@ -1,6 +1,6 @@
 #include "apps/lib/report/merged_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

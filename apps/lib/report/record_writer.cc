@@ -9,7 +9,7 @@
 #include <weir/runtime/rng.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::report {
 namespace {

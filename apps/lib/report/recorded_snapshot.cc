@@ -2,7 +2,7 @@
 
 #include <weir/log/lag.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

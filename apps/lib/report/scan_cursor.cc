@@ -5,7 +5,7 @@
 #include <weir/runtime/iso_8601.h>
 #include <weir/runtime/json_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -8,7 +8,7 @@
 #include <weir/runtime/json_text.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 #include "apps/lib/report/cluster_report.h"
 #include "apps/lib/report/json_values.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/timestamp_bounds.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 #include <weir/log/lag.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

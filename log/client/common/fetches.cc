@@ -1,6 +1,6 @@
 #include "log/client/common/fetches.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "log/client/common/offset_reset.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

@@ -2,7 +2,7 @@
 
 #include "log/format/record/batch_builder.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

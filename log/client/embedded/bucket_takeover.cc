@@ -7,7 +7,7 @@
 #include <weir/log/bucket_takeover.h>
 #include <weir/log/object_stores.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <weir/runtime/internal/lock_probe.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/internal/member_hosts.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 
 #include <weir/runtime/memory_budget.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <bit>

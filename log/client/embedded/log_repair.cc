@@ -12,7 +12,7 @@
 
 #include <weir/log/log_repair.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>

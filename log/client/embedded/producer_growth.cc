@@ -1,6 +1,6 @@
 #include "log/client/embedded/embedded_producer.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

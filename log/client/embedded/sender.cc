@@ -6,7 +6,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <exception>

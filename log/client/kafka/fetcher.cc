@@ -1,6 +1,6 @@
 #include "log/client/kafka/fetcher.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log::kafka {
 namespace {

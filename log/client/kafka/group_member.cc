@@ -2,7 +2,7 @@
 
 #include "log/storage/partition/topic_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 #include <cstring>

@@ -6,7 +6,7 @@
 #include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 

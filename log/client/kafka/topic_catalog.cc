@@ -5,7 +5,7 @@
 #include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/internal/topic_growth.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log::kafka {
 namespace {

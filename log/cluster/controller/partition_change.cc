@@ -4,7 +4,7 @@
 #include "log/format/metadata/min_isr.h"
 #include "log/storage/partition/topic_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log::control {
 

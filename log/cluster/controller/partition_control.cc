@@ -2,7 +2,7 @@
 
 #include "log/cluster/controller/partition_change.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <iterator>
 

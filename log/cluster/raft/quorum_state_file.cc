@@ -2,7 +2,7 @@
 
 #include "log/format/record/text_fields.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/assert.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <functional>

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "log/coordinator/group/group_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -5,7 +5,7 @@
 
 #include <weir/runtime/assert.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

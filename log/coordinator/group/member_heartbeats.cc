@@ -6,7 +6,7 @@
 #include "log/coordinator/group/share_group_topics.h"
 #include "log/coordinator/group/target_assignors.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

@@ -4,7 +4,7 @@
 #include "log/coordinator/group/modern_group_codec.h"
 #include "log/format/metadata/metadata_image.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 

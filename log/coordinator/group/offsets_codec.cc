@@ -2,7 +2,7 @@
 
 #include "log/format/protocol/record_codec.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

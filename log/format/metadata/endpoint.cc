@@ -1,6 +1,6 @@
 #include "log/format/metadata/endpoint.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

@@ -4,7 +4,7 @@
 #include "log/format/metadata/topic_defaults.h"
 #include "log/format/record/text_fields.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

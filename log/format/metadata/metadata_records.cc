@@ -3,7 +3,7 @@
 #include "log/format/protocol/record_codec.h"
 #include "log/format/protocol/wire.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

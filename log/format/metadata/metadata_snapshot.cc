@@ -6,7 +6,7 @@
 #include "log/format/record/control_record.h"
 #include "log/format/record/segment_names.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

@@ -1,6 +1,6 @@
 #include "log/format/metadata/setting_changes.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>

@@ -2,7 +2,7 @@
 
 #include "log/format/protocol/records.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 // Encodes and decodes the messages of records.schema. The coordinators' keys begin with an int16
 // record type and their values with an int16 version; both are called the prefix here.

@@ -2,7 +2,7 @@
 
 #include <weir/runtime/internal/topic_growth.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

@@ -3,7 +3,7 @@
 #include "log/format/record/segment_names.h"
 #include "log/storage/segment/batch_scanner.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -1,7 +1,7 @@
 #include "log/inspect/stored/stored_topics.h"
 #include "log/storage/partition/topic_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

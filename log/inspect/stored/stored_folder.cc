@@ -8,7 +8,7 @@
 #include "log/storage/partition/partition_folder.h"
 #include "log/storage/partition/partition_metadata.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "log/inspect/stored/stored_history.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "log/inspect/stored/stored_source.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

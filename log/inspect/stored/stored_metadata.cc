@@ -5,7 +5,7 @@
 #include "log/format/record/batch_decoder.h"
 #include "log/inspect/stored/stored_partition.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 #include <variant>

@@ -5,7 +5,7 @@
 #include "log/storage/partition/missing_offsets.h"
 #include "log/storage/segment/batch_scanner.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

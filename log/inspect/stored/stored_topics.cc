@@ -7,7 +7,7 @@
 
 #include <weir/log/object_stores.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <filesystem>

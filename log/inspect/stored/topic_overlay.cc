@@ -2,7 +2,7 @@
 
 #include <weir/log/stored_log.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

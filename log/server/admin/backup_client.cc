@@ -8,7 +8,7 @@
 #include <weir/log/backup_client.h>
 #include <weir/log/internal/remote_waits.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <filesystem>

@@ -1,6 +1,6 @@
 #include <weir/log/cluster_admin.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

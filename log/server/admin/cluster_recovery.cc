@@ -7,7 +7,7 @@
 
 #include <weir/log/cluster_admin.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

@@ -4,7 +4,7 @@
 #include "log/directory/directory_share_groups.h"
 #include "log/format/protocol/error_codes.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cctype>

@@ -1,6 +1,6 @@
 #include "log/server/admin/node_connections.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <sstream>
 

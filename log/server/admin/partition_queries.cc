@@ -3,7 +3,7 @@
 #include "log/format/protocol/error_codes.h"
 #include "log/format/record/batch_decoder.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -2,7 +2,7 @@
 
 #include <weir/log/cluster_admin.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 #include <tuple>

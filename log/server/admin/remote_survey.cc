@@ -6,7 +6,7 @@
 
 #include <weir/log/internal/log_survey.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <atomic>
 

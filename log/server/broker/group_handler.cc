@@ -5,7 +5,7 @@
 
 #include <weir/runtime/internal/member_hosts.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cctype>

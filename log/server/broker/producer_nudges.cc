@@ -7,7 +7,7 @@
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>

@@ -4,7 +4,7 @@
 #include "log/format/protocol/frame.h"
 #include "log/server/broker/sample_list.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <string>

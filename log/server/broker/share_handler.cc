@@ -3,7 +3,7 @@
 #include "log/server/broker/coordinator_apis.h"
 #include "log/server/broker/share_exchange.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>

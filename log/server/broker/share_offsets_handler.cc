@@ -4,7 +4,7 @@
 #include "log/server/broker/coordinator_apis.h"
 #include "log/server/broker/request_limits.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

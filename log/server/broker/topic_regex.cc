@@ -1,6 +1,6 @@
 #include "log/server/broker/topic_regex.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <re2/re2.h>
 

@@ -2,7 +2,7 @@
 
 #include <weir/runtime/result.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cerrno>
 #include <string_view>

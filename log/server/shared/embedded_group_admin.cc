@@ -3,7 +3,7 @@
 
 #include <weir/log/group_admin.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 namespace {

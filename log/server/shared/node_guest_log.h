@@ -5,7 +5,7 @@
 
 #include <weir/log/shared_log.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

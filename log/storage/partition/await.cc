@@ -1,6 +1,6 @@
 #include "log/storage/partition/await.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log {
 

@@ -4,7 +4,7 @@
 
 #include <weir/log/settings.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -6,7 +6,7 @@
 #include "log/storage/wal/flush_marks.h"
 #include "log/storage/wal/wal_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

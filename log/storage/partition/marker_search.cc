@@ -3,7 +3,7 @@
 #include "log/format/record/control_record.h"
 #include "log/storage/segment/segment_inspection.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -8,7 +8,7 @@
 #include "log/storage/segment/aborted_transactions.h"
 #include "log/storage/segment/batch_scanner.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -5,7 +5,7 @@
 #include <weir/runtime/internal/topic_setting_list.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -2,7 +2,7 @@
 
 #include "log/storage/partition/former_watermarks.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstring>

@@ -2,7 +2,7 @@
 
 #include "log/storage/remote/bucket.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 

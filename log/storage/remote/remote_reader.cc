@@ -4,7 +4,7 @@
 #include "log/storage/remote/read_ahead.h"
 #include "log/storage/segment/batch_scanner.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

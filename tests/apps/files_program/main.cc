@@ -2,7 +2,7 @@
 #include <weir/main.h>
 #include <weir/state/json_serde.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <cmath>

@@ -6,7 +6,7 @@
 #include <weir/runtime/testing/manual_executor.h>
 #include <weir/runtime/testing/memory_file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 namespace weir::log::quorum_test {

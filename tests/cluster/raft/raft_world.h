@@ -3,7 +3,7 @@
 #include "log/cluster/raft/raft_core.h"
 #include "log/format/metadata/metadata_batch.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <deque>

@@ -7,7 +7,7 @@
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::crash {
 namespace {

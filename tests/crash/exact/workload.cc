@@ -8,7 +8,7 @@
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <unordered_set>
 

@@ -14,7 +14,7 @@
 #include <weir/log/producer.h>
 #include <weir/runtime/rng.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <cstdlib>

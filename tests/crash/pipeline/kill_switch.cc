@@ -1,6 +1,6 @@
 #include "tests/crash/pipeline/kill_switch.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <csignal>

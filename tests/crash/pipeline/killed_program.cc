@@ -1,6 +1,6 @@
 #include "tests/crash/pipeline/killed_program.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdlib>
 #include <optional>

@@ -2,7 +2,7 @@
 
 #include "tests/support/forwarding_source.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 #include <utility>

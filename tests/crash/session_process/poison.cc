@@ -8,7 +8,7 @@
 #include <weir/log/producer.h>
 #include <weir/operators/session.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdlib>
 #include <string>

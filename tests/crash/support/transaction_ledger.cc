@@ -1,6 +1,6 @@
 #include "tests/crash/support/transaction_ledger.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

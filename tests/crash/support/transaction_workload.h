@@ -2,7 +2,7 @@
 
 #include <weir/log/embedded_log.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <string>
 #include <vector>

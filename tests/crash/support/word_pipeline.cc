@@ -1,6 +1,6 @@
 #include "tests/crash/support/word_pipeline.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 #include <utility>

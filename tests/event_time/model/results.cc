@@ -1,6 +1,6 @@
 #include "tests/event_time/model/results.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>

@@ -3,7 +3,7 @@
 #include <weir/operators/stream_builder.h>
 #include <weir/operators/suppressed.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <optional>

@@ -9,7 +9,7 @@
 #include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include <weir/operators/testing/topology_test_driver.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <algorithm>

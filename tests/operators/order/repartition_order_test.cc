@@ -5,7 +5,7 @@
 #include <weir/operators/lanes.h>
 #include <weir/runtime/murmur2.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include <weir/runtime/rng.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 // Random lives of a session processor exactly once: power cuts and kills at any change of the disk,

@@ -4,7 +4,7 @@
 
 #include <weir/operators/async_session.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <memory>

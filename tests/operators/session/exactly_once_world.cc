@@ -1,6 +1,6 @@
 #include "tests/operators/session/exactly_once_world.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <utility>

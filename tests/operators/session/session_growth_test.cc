@@ -8,7 +8,7 @@
 #include <weir/runtime/session_hash.h>
 #include <weir/runtime/testing/memory_backend.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <numeric>

@@ -9,7 +9,7 @@
 #include <weir/runtime/internal/session_claim.h>
 #include <weir/runtime/internal/topic_growth.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 
 #include <weir/operators/testing/topology_test_driver.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <set>

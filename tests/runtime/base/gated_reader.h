@@ -2,7 +2,7 @@
 
 #include <weir/runtime/internal/growth_gate.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 #include <string>

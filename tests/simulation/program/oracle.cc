@@ -2,7 +2,7 @@
 
 #include "tests/event_time/model/reference.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>

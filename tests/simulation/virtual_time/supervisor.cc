@@ -6,7 +6,7 @@
 // platform does not allow it. docs/internals/deployment_simulation.md describes the design.
 #include "tests/simulation/virtual_time/world.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <csignal>
 #include <cstdlib>

@@ -9,7 +9,7 @@
 #include <weir/state/layout_compatibility.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

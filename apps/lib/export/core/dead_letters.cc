@@ -1,6 +1,6 @@
 #include "apps/lib/export/core/dead_letters.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

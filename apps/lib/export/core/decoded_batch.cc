@@ -2,7 +2,7 @@
 
 #include <weir/runtime/endian.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #include <weir/runtime/internal/history.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

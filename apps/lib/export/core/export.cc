@@ -7,7 +7,7 @@
 #include <weir/runtime/internal/growth_source.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -8,7 +8,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/state/serde_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 #include <weir/runtime/retry_policy.h>
 #include <weir/runtime/thread_annotations.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

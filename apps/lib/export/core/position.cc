@@ -1,7 +1,7 @@
 #include <weir/export/destination.h>
 #include <weir/runtime/json_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace weir {

@@ -2,7 +2,7 @@
 #include "apps/lib/export/core/column_index.h"
 #include "apps/lib/export/files/line_encoder.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 

@@ -1,6 +1,6 @@
 #include "apps/lib/export/files/export_directory.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <set>

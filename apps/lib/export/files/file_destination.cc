@@ -5,7 +5,7 @@
 
 #include <weir/export/file_destination.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <filesystem>
 #include <map>

@@ -8,7 +8,7 @@
 #include <weir/runtime/json_text.h>
 #include <weir/state/schemas/connect_decoder.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

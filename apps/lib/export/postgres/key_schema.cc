@@ -6,7 +6,7 @@
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

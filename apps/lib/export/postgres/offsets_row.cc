@@ -3,7 +3,7 @@
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 
 #include <weir/export/postgres_destination.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "apps/lib/export/postgres/staging_table.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 
 #include <weir/runtime/internal/partition_scanner.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::importing {
 namespace {

@@ -5,7 +5,7 @@
 #include <weir/import/import.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

@@ -1,6 +1,6 @@
 #include "apps/lib/import/core/import_record.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace weir::importing {

@@ -1,6 +1,6 @@
 #include "apps/lib/import/postgres/catalog.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>

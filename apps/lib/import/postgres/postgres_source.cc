@@ -4,7 +4,7 @@
 #include <weir/import/postgres_source.h>
 #include <weir/runtime/logger.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 

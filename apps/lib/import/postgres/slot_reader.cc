@@ -4,7 +4,7 @@
 
 #include <weir/runtime/internal/pause.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>

@@ -5,7 +5,7 @@
 
 #include <weir/runtime/testing/memory_file_system.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace weir::log::test {
 

@@ -3,7 +3,7 @@
 #include <weir/runtime/iso_8601.h>
 #include <weir/runtime/types.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <ctime>
 #include <optional>

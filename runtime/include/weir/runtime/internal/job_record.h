@@ -3,7 +3,7 @@
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/types.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
