@@ -37,16 +37,15 @@ struct CogroupInput {
 
   template <class A, class Init>
   CogroupPart part(const Init& init) const {
-    return {input,
-            std::make_shared<StoreNodeFactory<AggregateByNode<K, V, A, Init, F>, K, V, Init, F>>(
-                init, function)};
+    return {input, make_factory<StoreNodeFactory<AggregateByNode<K, V, A, Init, F>, K, V, Init, F>>(
+                       init, function)};
   }
   template <class ResultKey, class A>
   CogroupPart windowed_part(WindowOptions options, std::size_t index,
                             const AggregateFunctions<Key, A>& functions) const {
     options.late_topic = late_topic;
     options.clock_number = options.clock == WindowClock::kPerInput ? index : 0;
-    return {input, std::make_shared<WindowFactory<K, V, A, ResultKey>>(
+    return {input, make_factory<WindowFactory<K, V, A, ResultKey>>(
                        std::move(options), functions, aggregating_adder<Key, V, A>(function))};
   }
   template <class TopicV>
@@ -138,7 +137,7 @@ class WindowedCogroupedStream {
         inputs_);
     return Table<ResultKey, std::optional<A>>(internal::add_cogroup(
         parts, internal::declare_window_store(*parts.front().input.plan, options_, store),
-        std::make_shared<internal::MergeFactory<ResultKey, internal::Change<A>>>()));
+        internal::make_factory<internal::MergeFactory<ResultKey, internal::Change<A>>>()));
   }
 
   std::tuple<Inputs...> inputs_;
@@ -207,7 +206,7 @@ class CogroupedStream {
         inputs_);
     return Table<Key, std::optional<A>>(internal::add_cogroup(
         parts, store.declaration(),
-        std::make_shared<internal::MergeFactory<Key, internal::Change<A>>>()));
+        internal::make_factory<internal::MergeFactory<Key, internal::Change<A>>>()));
   }
 
   std::tuple<Inputs...> inputs_;

@@ -33,9 +33,9 @@ template <class K, class V>
 RepartitionFactories repartition_factories() {
   static_assert(kRequireSerdes<K, V>);
   return {.make_sink = [](std::string topic) -> std::shared_ptr<const NodeFactory> {
-            return std::make_shared<SinkFactory<K, V>>(std::move(topic), true);
+            return make_factory<SinkFactory<K, V>>(std::move(topic), true);
           },
-          .source = std::make_shared<SourceFactory<K, V>>(),
+          .source = make_factory<SourceFactory<K, V>>(),
           .layout = {layout_of<K>(), layout_of<V>()},
           .handover = handover_factory<K, V>()};
 }
@@ -256,7 +256,7 @@ class GroupedStream {
     using Factory = internal::StoreNodeFactory<Node, K, V, Functions...>;
     const internal::NodeId node = plan_->add_aggregation(
         group_, is_reduce, store.declaration(), internal::repartition_factories<K, V>(),
-        std::make_shared<Factory>(std::move(functions)...));
+        internal::make_factory<Factory>(std::move(functions)...));
     if (keys_max_.has_value()) {
       internal::limit_keys(*plan_, node, *keys_max_);
     } else if (sizeof...(Functions) == 0) {  // a count

@@ -123,7 +123,7 @@ class PreAggregatedStream {
         {.plan = plan_, .group = group_, .store = store.name}, fold);
     const internal::NodeId node =
         plan_->add_aggregation(input.group, is_reduce, internal::declare_store<Key, A>(store.name),
-                               input.repartition, std::make_shared<Merger>(std::move(merge)));
+                               input.repartition, internal::make_factory<Merger>(std::move(merge)));
     plan_->set_order_use(node, internal::OrderUse::kNone);
     return Table<Key, A>({plan_, node});
   }

@@ -428,7 +428,7 @@ class ProcessorFactory final : public NodeFactory {
   // Timers withhold results, but no longer than until their own time.
   std::int64_t result_delay_ms() const override { return has_event_timers_ ? 1 : 0; }
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<NodeType>(slot, wiring, supply_());
+    auto node = make_node<NodeType>(slot, wiring, supply_());
     return wire<K, V>(slot, wiring, std::move(node));
   }
 

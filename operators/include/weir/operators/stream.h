@@ -161,7 +161,7 @@ class Stream {
     }
     return {{handle_.plan,
              handle_.plan->add_processor("KSTREAM-MERGE-", {handle_.node, other.handle_.node},
-                                         std::make_shared<internal::MergeFactory<K, V>>())},
+                                         internal::make_factory<internal::MergeFactory<K, V>>())},
             key_changed_ || other.key_changed_};
   }
 
@@ -286,7 +286,7 @@ class Stream {
     static_assert(internal::kRequireSerdes<K>);
     return {{handle_.plan,
              handle_.plan->add_partition_claim(
-                 handle_.node, std::make_shared<internal::PartitionClaimFactory<K, V>>())},
+                 handle_.node, internal::make_factory<internal::PartitionClaimFactory<K, V>>())},
             false};
   }
 
@@ -372,7 +372,7 @@ class Stream {
         internal::make_timed_lanes_stage<K, V, KOut, VOut, State>(
             std::move(options), std::move(handler), timers.clock, std::move(on_timer)),
         internal::declare_processor_store(timers),
-        std::make_shared<internal::LaneClockFactory<K, V>>(),
+        internal::make_factory<internal::LaneClockFactory<K, V>>(),
         internal::repartition_factories<K, V>(),
         internal::repartition_factories<KOut, VOut>()};
     return {{handle_.plan, internal::add_timed_lanes(*handle_.plan, keyed.handle_.node, timed)},
@@ -386,7 +386,7 @@ class Stream {
   void to(Topic<TopicK, TopicV> topic, std::string_view name = {}) const {
     const internal::NodeId sink = handle_.plan->add_sink(
         topic.name, handle_.node,
-        std::make_shared<internal::SinkFactory<K, V>>(std::string(topic.name), false),
+        internal::make_factory<internal::SinkFactory<K, V>>(std::string(topic.name), false),
         internal::topic_types<K, V>());
     rename({handle_.plan, sink}, name);
   }
@@ -404,7 +404,7 @@ class Stream {
     };
     const internal::NodeId sink = handle_.plan->add_dynamic_sink(
         internal::function_name<F>(), handle_.node,
-        std::make_shared<internal::DynamicSinkFactory<K, V>>(std::move(chooser)));
+        internal::make_factory<internal::DynamicSinkFactory<K, V>>(std::move(chooser)));
     rename({handle_.plan, sink}, name);
   }
 
@@ -511,7 +511,7 @@ class Stream {
     using Factory = internal::FunctionFactory<Node, K, V, F>;
     return {handle_.plan,
             handle_.plan->add_processor(prefix, {handle_.node},
-                                        std::make_shared<Factory>(std::move(function)))};
+                                        internal::make_factory<Factory>(std::move(function)))};
   }
   template <class Node, class F, class... Stores>
   internal::Handle add_processor(std::string_view prefix, F supply, Stores... stores) const {
@@ -519,8 +519,8 @@ class Stream {
     const internal::NodeId input = input_of_stores(stores...);
     const internal::NodeId node = handle_.plan->add_processor(
         prefix, {input},
-        std::make_shared<Factory>(std::move(supply),
-                                  (internal::holds_event_timers(stores) || ...)));
+        internal::make_factory<Factory>(std::move(supply),
+                                        (internal::holds_event_timers(stores) || ...)));
     (internal::connect_processor_store(*handle_.plan, node, stores), ...);
     handle_.plan->set_order_use(node, internal::OrderUse::kProcessor);
     if (key_changed_ && sizeof...(Stores) > 0 && input == handle_.node) {
@@ -552,7 +552,7 @@ class Stream {
         {handle_.plan,
          handle_.plan->add_to_table(handle_.node, key_changed_, store.declaration(),
                                     internal::repartition_factories<K, V>(),
-                                    std::make_shared<internal::TableInputFactory<K, V>>())});
+                                    internal::make_factory<internal::TableInputFactory<K, V>>())});
   }
   static void rename(const internal::Handle& node, std::string_view name) {
     if (!name.empty()) {
@@ -614,10 +614,10 @@ class BranchedStream {
 
  private:
   Stream<K, V> add(std::string_view name, std::size_t number) {
-    return {
-        {handle_.plan, handle_.plan->add_branch(handle_.node, name, number,
-                                                std::make_shared<internal::MergeFactory<K, V>>())},
-        key_changed_};
+    return {{handle_.plan,
+             handle_.plan->add_branch(handle_.node, name, number,
+                                      internal::make_factory<internal::MergeFactory<K, V>>())},
+            key_changed_};
   }
 
   internal::Handle handle_;
@@ -629,7 +629,7 @@ template <class K, class V>
 BranchedStream<K, V> Stream<K, V>::split(std::string_view name) const {
   auto branches = std::make_shared<internal::Branches<K, V>>();
   const internal::NodeId node = handle_.plan->add_split(
-      name, handle_.node, std::make_shared<internal::BranchFactory<K, V>>(branches));
+      name, handle_.node, internal::make_factory<internal::BranchFactory<K, V>>(branches));
   return {{handle_.plan, node}, key_changed_, std::move(branches)};
 }
 
@@ -638,7 +638,7 @@ Stream<K, V> Table<K, V>::to_stream() const {
   using Node = internal::ToStreamNode<K, Value, V>;
   using Factory = internal::FunctionFactory<Node, K, internal::Change<Value>>;
   return {{handle_.plan, handle_.plan->add_change_stream("KTABLE-TOSTREAM-", handle_.node,
-                                                         std::make_shared<Factory>())},
+                                                         internal::make_factory<Factory>())},
           false};
 }
 
@@ -679,7 +679,7 @@ Table<RankKey, std::optional<V>> GroupedTable<K, V>::add_top(std::string_view na
                                                              const Ranking& ranking) const {
   const internal::NodeId node = internal::plan_table_top(
       *plan_, group_, internal::declare_store<K, V>(name), repartition(), ranking.top,
-      std::make_shared<internal::TableTopFactory<K, V, RankKey>>(ranking));
+      internal::make_factory<internal::TableTopFactory<K, V, RankKey>>(ranking));
   return Stream<RankKey, std::optional<V>>({plan_, node}, true)
       .repartition({.name = name})
       .to_table(KvStore<RankKey, V>{name});

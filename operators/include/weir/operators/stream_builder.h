@@ -76,7 +76,7 @@ class StreamBuilder {
   /// Reads several topics as one stream.
   template <class K, class V>
   Stream<K, V> from(std::initializer_list<Topic<K, V>> topics) {
-    return add_stream(topics, std::make_shared<internal::SourceFactory<K, V>>(),
+    return add_stream(topics, internal::make_factory<internal::SourceFactory<K, V>>(),
                       internal::SourceProbe<K, V>());
   }
   /// Reads reference data as a stream, for `connect()`, `cogroup()`, `merge()` or a join with
@@ -97,7 +97,8 @@ class StreamBuilder {
   }
   template <class K, class V, internal::TimeFunction<K, V> F>
   Stream<K, V> from(std::initializer_list<Topic<K, V>> topics, F time_of) {
-    return add_stream(topics, std::make_shared<internal::TimedSourceFactory<K, V, F>>(time_of),
+    return add_stream(topics,
+                      internal::make_factory<internal::TimedSourceFactory<K, V, F>>(time_of),
                       internal::SourceProbe<K, V, F>(time_of));
   }
   ///@}
@@ -122,14 +123,16 @@ class StreamBuilder {
   /// offset order, regardless of their timestamps. Records with a null key are dropped and counted.
   template <class K, class V>
   auto table_from(Topic<K, V> topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>> store) {
-    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>(),
+    return add_table(topic, store,
+                     internal::make_factory<internal::SourceFactory<K, Nullable<V>>>(),
                      internal::SourceProbe<K, V>());
   }
   /// Reads a topic as a table in a VersionedStore. The record with the highest timestamp is the
   /// current value, and a stream is joined with the value as of each record's timestamp.
   template <class K, class V, internal::VersionedStoreOf<K, V> Store>
   auto table_from(Topic<K, V> topic, Store store) {
-    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>(),
+    return add_table(topic, store,
+                     internal::make_factory<internal::SourceFactory<K, Nullable<V>>>(),
                      internal::SourceProbe<K, V>());
   }
   /// Reads reference data: a task applies the table's stored records before any other input,
@@ -148,7 +151,7 @@ class StreamBuilder {
   template <class K, class V, internal::TimeFunction<K, V> F>
   auto table_from(Topic<K, V> topic, const StoreOf<K, V>& store, F time_of) {
     using Factory = internal::TimedSourceFactory<K, V, F, Nullable<V>>;
-    return add_table(topic, store, std::make_shared<Factory>(time_of),
+    return add_table(topic, store, internal::make_factory<Factory>(time_of),
                      internal::SourceProbe<K, V, F>(time_of));
   }
   /// Reads a topic as a table that is materialized only if a downstream operator needs old values.
@@ -234,16 +237,17 @@ class StreamBuilder {
       repartition = internal::repartition_factories<K, Nullable<V>>();
     }
     return Table<internal::PlainOf<K>, Nullable<V>>(
-        {plan_, plan_->add_table_source(
-                    {{std::string(topic.name)},
-                     internal::type_info<K>(),
-                     internal::type_info<Nullable<V>>(),
-                     std::move(source),
-                     internal::kHasContextSerde<K>,
-                     internal::topic_types<K, V>().layout,
-                     std::move(probe)},
-                    store.declaration(),
-                    std::make_shared<internal::TableInputFactory<K, Nullable<V>>>(), repartition)});
+        {plan_,
+         plan_->add_table_source(
+             {{std::string(topic.name)},
+              internal::type_info<K>(),
+              internal::type_info<Nullable<V>>(),
+              std::move(source),
+              internal::kHasContextSerde<K>,
+              internal::topic_types<K, V>().layout,
+              std::move(probe)},
+             store.declaration(),
+             internal::make_factory<internal::TableInputFactory<K, Nullable<V>>>(), repartition)});
   }
 
   std::shared_ptr<internal::PlanBuilder> plan_;

@@ -181,8 +181,8 @@ class Table {
     return GroupedTable<internal::RegroupedKey<F, K, Value>, internal::RegroupedValue<F, K, Value>>(
         handle_.plan,
         handle_.plan->add_table_group(
-            handle_.node, std::make_shared<Factory>(std::move(function),
-                                                    handle_.plan->is_versioned(handle_.node))));
+            handle_.node, internal::make_factory<Factory>(
+                              std::move(function), handle_.plan->is_versioned(handle_.node))));
   }
 
   /// Ranks the current rows by `score`, and returns the best as a
@@ -270,7 +270,7 @@ class Table {
     return Table<K, std::optional<Value>>(
         {handle_.plan,
          handle_.plan->add_table_filter(handle_.node, store.declaration(),
-                                        std::make_shared<Factory>(std::move(function)))});
+                                        internal::make_factory<Factory>(std::move(function)))});
   }
   template <class F>
   Table<K, Mapped<F>> add_map_values(F function,
@@ -281,7 +281,7 @@ class Table {
     return Table<K, Mapped<F>>(
         {handle_.plan,
          handle_.plan->add_table_processor("KTABLE-MAPVALUES-", handle_.node, store.declaration(),
-                                           std::make_shared<Factory>(std::move(function)))});
+                                           internal::make_factory<Factory>(std::move(function)))});
   }
 
   internal::Handle handle_;
@@ -386,9 +386,9 @@ class GroupedTable {
 
   static internal::RepartitionFactories repartition() {
     return {.make_sink = [](std::string topic) -> internal::FactoryPtr {
-              return std::make_shared<internal::ChangeSinkFactory<K, V>>(std::move(topic));
+              return internal::make_factory<internal::ChangeSinkFactory<K, V>>(std::move(topic));
             },
-            .source = std::make_shared<internal::ChangeSourceFactory<K, V>>(),
+            .source = internal::make_factory<internal::ChangeSourceFactory<K, V>>(),
             .layout = {internal::layout_of<K>(),
                        internal::compose_layout("change", {internal::layout_of<V>()})}};
   }
@@ -402,7 +402,7 @@ class GroupedTable {
     using Factory = internal::StoreNodeFactory<Node, K, internal::Change<V>, Policy>;
     const internal::NodeId node =
         plan_->add_table_aggregation(group_, is_reduce, store.declaration(), repartition(),
-                                     std::make_shared<Factory>(std::move(policy)));
+                                     internal::make_factory<Factory>(std::move(policy)));
     if constexpr (std::is_same_v<Policy, internal::TableCountPolicy>) {
       plan_->set_order_use(node, internal::OrderUse::kNone);
     }

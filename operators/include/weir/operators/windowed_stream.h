@@ -158,7 +158,7 @@ class WindowedStream {
     const internal::NodeId node = plan.add_aggregation(
         input_.group, is_reduce, internal::declare_window_store(plan, options_, store),
         input_.repartition,
-        std::make_shared<internal::WindowFactory<K, V, A, ResultKey>>(
+        internal::make_factory<internal::WindowFactory<K, V, A, ResultKey>>(
             options_, std::move(functions), std::move(adder)));
     internal::apply_window_options(plan, node);
     return Results<R>({input_.plan, node});

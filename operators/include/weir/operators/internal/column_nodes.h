@@ -143,8 +143,7 @@ class ColumnsFactory final : public NodeFactory {
  public:
   explicit ColumnsFactory(ColumnList<V, Row> columns) : columns_(std::move(columns)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return wire<K, In>(slot, wiring,
-                       std::make_unique<ColumnsNode<K, In, V, Row>>(slot, wiring, columns_));
+    return wire<K, In>(slot, wiring, make_node<ColumnsNode<K, In, V, Row>>(slot, wiring, columns_));
   }
 
  private:
@@ -177,7 +176,7 @@ class WindowColumnsFactory final : public WindowFactoryBase {
       shared->aggregator.merge(node.row.key, earlier, node.states, later, node.other_states);
       return std::optional<Row>(std::move(earlier));
     };
-    auto node = std::make_unique<WindowNode<K, In, Row, ResultKey>>(
+    auto node = make_node<WindowNode<K, In, Row, ResultKey>>(
         slot, wiring, options(), AggregateFunctions<Key, Row>{.merge = merge},
         Adder<Key, In, Row>{add, false});
     shared->node = node.get();
@@ -197,16 +196,16 @@ Handle add_columns(const GroupInput& input, KvStore<PlainOf<K>, Row> store,
                    const Columns<V, Row>& columns) {
   const auto list = columns.template list_for<K>(store.name);
   return plan_columns(input, declare_store<K, Row>(store.name), list.summary, nullptr,
-                      std::make_shared<ColumnsFactory<K, In, V, Row>>(list));
+                      make_factory<ColumnsFactory<K, In, V, Row>>(list));
 }
 
 template <class K, class In, class ResultKey, class Store, class V, class Row>
 Handle add_window_columns(const GroupInput& input, const WindowOptions& options, const Store& store,
                           const Columns<V, Row>& columns) {
   const auto list = columns.template list_for<K>(store.name);
-  return plan_columns(
-      input, declare_window_store(*input.plan, options, store), list.summary, &options,
-      std::make_shared<WindowColumnsFactory<K, In, V, Row, ResultKey>>(options, list));
+  return plan_columns(input, declare_window_store(*input.plan, options, store), list.summary,
+                      &options,
+                      make_factory<WindowColumnsFactory<K, In, V, Row, ResultKey>>(options, list));
 }
 
 }  // namespace weir::internal

@@ -101,7 +101,7 @@ class DistinctFactory final : public NodeFactory {
       : within_ms_(within_ms), id_of_(std::move(id_of)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     return wire<K, V>(slot, wiring,
-                      std::make_unique<DistinctNode<K, V, F>>(slot, wiring, within_ms_, id_of_));
+                      make_node<DistinctNode<K, V, F>>(slot, wiring, within_ms_, id_of_));
   }
 
  private:
@@ -118,10 +118,9 @@ Handle add_distinct(const Handle& parent, std::string_view name, std::chrono::mi
                     F id_of) {
   using Identity = typename DistinctIdentity<K, V, F>::Type;
   static_assert(kRequireSerdes<Identity>);
-  return plan_distinct(
-      parent, declare_store<Identity, Timestamp>(name), within.count(),
-      std::is_same_v<F, DistinctByKey>,
-      std::make_shared<DistinctFactory<K, V, F>>(within.count(), std::move(id_of)));
+  return plan_distinct(parent, declare_store<Identity, Timestamp>(name), within.count(),
+                       std::is_same_v<F, DistinctByKey>,
+                       make_factory<DistinctFactory<K, V, F>>(within.count(), std::move(id_of)));
 }
 
 }  // namespace weir::internal

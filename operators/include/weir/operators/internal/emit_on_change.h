@@ -77,8 +77,8 @@ template <class K, class V>
 class EmitOnChangeFactory final : public NodeFactory {
  public:
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return wire<K, Change<PlainOf<V>>>(
-        slot, wiring, std::make_unique<EmitOnChangeNode<K, PlainOf<V>, V>>(slot, wiring));
+    return wire<K, Change<PlainOf<V>>>(slot, wiring,
+                                       make_node<EmitOnChangeNode<K, PlainOf<V>, V>>(slot, wiring));
   }
 };
 
@@ -86,7 +86,7 @@ template <class K, class V>
 Handle add_emit_on_change(const Handle& table) {
   table.plan->request_old_values(table.node, PlanBuilder::Materialize::kIfNeeded);
   return {table.plan, table.plan->add_change_stream("KTABLE-ONCHANGE-", table.node,
-                                                    std::make_shared<EmitOnChangeFactory<K, V>>())};
+                                                    make_factory<EmitOnChangeFactory<K, V>>())};
 }
 
 }  // namespace weir::internal

@@ -518,6 +518,35 @@ class NodeFactory {
   virtual TimestampExtractor timestamp_extractor() const { return {}; }
 };
 
+using FactoryPtr = std::shared_ptr<const NodeFactory>;
+
+// Factories and nodes are owned through their base classes. A standard smart pointer for each of
+// their types would be a third of the functions that a program compiles.
+template <class Factory, class... Arguments>
+FactoryPtr make_factory(Arguments&&... arguments) {
+  return FactoryPtr(
+      static_cast<const NodeFactory*>(new Factory(std::forward<Arguments>(arguments)...)));
+}
+
+// Owns a new node, and keeps its type until it is wired.
+template <class NodeType>
+class NodePtr {
+ public:
+  explicit NodePtr(NodeType* node) : owner_(node) {}
+  NodeType* get() const { return static_cast<NodeType*>(owner_.get()); }
+  NodeType* operator->() const { return get(); }
+  NodeType& operator*() const { return *get(); }
+  explicit(false) operator std::unique_ptr<Node>() && { return std::move(owner_); }
+
+ private:
+  std::unique_ptr<Node> owner_;
+};
+
+template <class NodeType, class... Arguments>
+NodePtr<NodeType> make_node(Arguments&&... arguments) {
+  return NodePtr<NodeType>(new NodeType(std::forward<Arguments>(arguments)...));
+}
+
 template <class K, class V>
 Emitter<K, V>& typed_emitter(Wiring& wiring, NodeId id) {
   return static_cast<Emitter<K, V>&>(wiring.emitter(id));
@@ -534,7 +563,7 @@ void attach(const NodeSlot& slot, Wiring& wiring, Receiver<K, V>& receiver,
 
 // A node between others: behind its parents, and others behind it. K, V: what comes in.
 template <class K, class V, class NodeType>
-std::unique_ptr<Node> wire(const NodeSlot& slot, Wiring& wiring, std::unique_ptr<NodeType> node,
+std::unique_ptr<Node> wire(const NodeSlot& slot, Wiring& wiring, NodePtr<NodeType> node,
                            RawReceiver* raw = nullptr) {
   attach<K, V>(slot, wiring, *node, raw);
   wiring.set_emitter(slot.id, node->emitter());

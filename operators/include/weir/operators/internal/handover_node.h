@@ -92,9 +92,9 @@ template <class K, class V>
 class HandoverFactory final : public NodeFactory {
  public:
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return wire<K, V>(slot, wiring,
-                      std::make_unique<HandoverNode<K, V>>(NodeSite{wiring.task(), slot.name},
-                                                           handover_readers(slot)));
+    return wire<K, V>(
+        slot, wiring,
+        make_node<HandoverNode<K, V>>(NodeSite{wiring.task(), slot.name}, handover_readers(slot)));
   }
 };
 
@@ -104,7 +104,7 @@ FactoryPtr handover_factory() {
   if constexpr (kHasContextSerde<K> || kHasContextSerde<V>) {
     return nullptr;
   } else {
-    return std::make_shared<HandoverFactory<K, V>>();
+    return make_factory<HandoverFactory<K, V>>();
   }
 }
 

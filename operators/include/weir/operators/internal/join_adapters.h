@@ -47,7 +47,7 @@ class JoinInlet final : public Node, public Receiver<K, V> {
 
   static std::unique_ptr<Node> connect(EmitterBase& parent, ErasedReceiver receiver,
                                        RawReceiver* raw) {
-    auto inlet = std::make_unique<JoinInlet>(std::move(receiver));
+    auto inlet = make_node<JoinInlet>(std::move(receiver));
     static_cast<Emitter<K, V>&>(parent).add(*inlet, raw);
     return inlet;
   }
@@ -96,8 +96,8 @@ class TableOutlet final : public ErasedEmitter {
     if constexpr (Serdeable<V>) {
       if (!slot.stores.empty()) {
         StoreCache& cache = wiring.store(slot.stores.front());
-        auto store = std::make_unique<TableStoreNode<K, V>>(
-            NodeSite{wiring.task(), slot.name}, cache, slot.sends_old_values, cache.is_caching());
+        auto store = make_node<TableStoreNode<K, V>>(NodeSite{wiring.task(), slot.name}, cache,
+                                                     slot.sends_old_values, cache.is_caching());
         emitter_.add(*store, nullptr);
         wiring.set_emitter(slot.id, store->emitter());
         store_ = std::move(store);

@@ -40,7 +40,7 @@ class KeyedNode final : public KeyedCore {
 
   template <class K, class V, class F>
   void add_input(Emitter<K, V>& parent, const F& function) {
-    auto input = std::make_unique<Input<K, V, F>>(*this, function);
+    auto input = make_node<Input<K, V, F>>(*this, function);
     parent.add(*input, nullptr);
     inputs_.push_back(std::move(input));
   }
@@ -136,7 +136,7 @@ class KeyedFactory final : public NodeFactory {
     const KeyedStores stores{declare_store<Key, Stored>(name_),
                              declare_store<Key, std::string>({})};
     const KeyedOptions options = options_;
-    return plan_keyed(inputs, stores, options, std::make_shared<KeyedFactory>(std::move(*this)));
+    return plan_keyed(inputs, stores, options, make_factory<KeyedFactory>(std::move(*this)));
   }
 
   std::int64_t result_delay_ms() const override {
@@ -144,7 +144,7 @@ class KeyedFactory final : public NodeFactory {
                                                                            : 0;
   }
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<Made>(slot, wiring, options_, on_timer_);
+    auto node = make_node<Made>(slot, wiring, options_, on_timer_);
     for (std::size_t i = 0; i < connectors_.size(); ++i) {
       connectors_[i](*node, wiring, slot.parents[i]);
     }

@@ -67,7 +67,7 @@ template <class K, class V>
 class LaneClockFactory final : public NodeFactory {
  public:
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return std::make_unique<LaneClockNode<K, V>>(slot, wiring);
+    return make_node<LaneClockNode<K, V>>(slot, wiring);
   }
 };
 

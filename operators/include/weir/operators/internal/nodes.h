@@ -306,7 +306,7 @@ template <class NodeType>
 class SourceNodeFactory final : public NodeFactory {
  public:
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<NodeType>(NodeSite{wiring.task(), slot.name});
+    auto node = make_node<NodeType>(NodeSite{wiring.task(), slot.name});
     wiring.set_emitter(slot.id, node->emitter());
     wiring.set_source(slot.id, *node);
     return node;
@@ -330,7 +330,7 @@ class FunctionFactory final : public NodeFactory {
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     auto node = std::apply(
         [&](const Arguments&... arguments) {
-          return std::make_unique<NodeType>(NodeSite{wiring.task(), slot.name}, arguments...);
+          return make_node<NodeType>(NodeSite{wiring.task(), slot.name}, arguments...);
         },
         arguments_);
     return wire<K, V>(slot, wiring, std::move(node));

@@ -132,7 +132,7 @@ class ParsedSourceFactory final : public NodeFactory {
       : parse_(std::move(parse)), time_of_(std::move(time_of)) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<Source>(NodeSite{wiring.task(), slot.name}, parse_);
+    auto node = make_node<Source>(NodeSite{wiring.task(), slot.name}, parse_);
     wiring.set_emitter(slot.id, node->emitter());
     wiring.set_source(slot.id, *node);
     return node;

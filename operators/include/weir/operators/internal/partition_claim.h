@@ -60,8 +60,7 @@ template <class K, class V>
 class PartitionClaimFactory final : public NodeFactory {
  public:
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return wire<K, V>(slot, wiring,
-                      std::make_unique<PartitionClaimNode<K, V>>(slot, wiring.task()));
+    return wire<K, V>(slot, wiring, make_node<PartitionClaimNode<K, V>>(slot, wiring.task()));
   }
 };
 

@@ -21,7 +21,6 @@ struct LanesStage;
 // The type's name without namespaces; "function" for a lambda and the like.
 std::string unqualified_type_name(const std::type_info& type);
 
-using FactoryPtr = std::shared_ptr<const NodeFactory>;
 using LanesPtr = std::shared_ptr<const LanesStage>;
 using GroupId = std::uint32_t;
 

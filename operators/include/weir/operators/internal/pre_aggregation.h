@@ -179,8 +179,8 @@ class CombinerFactory final : public NodeFactory {
   CombinerFactory(std::string topic, TimeSlices slices, Fold fold)
       : topic_(std::move(topic)), slices_(std::move(slices)), fold_(std::move(fold)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<CombinerNode<K, V, A, Fold>>(NodeSite{wiring.task(), slot.name},
-                                                              wiring.sink(topic_), slices_, fold_);
+    auto node = make_node<CombinerNode<K, V, A, Fold>>(NodeSite{wiring.task(), slot.name},
+                                                       wiring.sink(topic_), slices_, fold_);
     attach<K, V>(slot, wiring, *node);
     return node;
   }
@@ -252,7 +252,7 @@ class PartialSourceFactory final : public NodeFactory {
   PartialSourceFactory(std::string store, Fold fold)
       : store_(std::move(store)), fold_(std::move(fold)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<PartialSourceNode<K, V, A, Fold>>(
+    auto node = make_node<PartialSourceNode<K, V, A, Fold>>(
         NodeSite{wiring.task(), slot.name},
         store_.empty() ? nullptr : &wiring.store(store_).store(), fold_);
     wiring.set_emitter(slot.id, node->emitter());
@@ -306,9 +306,9 @@ GroupInput combined_input(const PreAggregation& how, const Fold& fold) {
       how.plan,
       add_unshared_group(*how.plan, how.group, how.plan->group(how.group).parent),
       {.make_sink = [slices = how.slices, fold](std::string topic) -> FactoryPtr {
-         return std::make_shared<Combiner>(std::move(topic), slices, fold);
+         return make_factory<Combiner>(std::move(topic), slices, fold);
        },
-       .source = std::make_shared<Source>(std::string(how.store), fold),
+       .source = make_factory<Source>(std::string(how.store), fold),
        .layout = {layout_of<K>(), partial_layout(layout_of<V>(), layout_of<A>(), how.meaning)}}};
 }
 

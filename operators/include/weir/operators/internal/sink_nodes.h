@@ -153,9 +153,8 @@ class SinkFactory final : public NodeFactory {
     if (values == RepartitionValues::kOmitted && !can_omit_value<PlainOf<V>>()) {
       values = RepartitionValues::kAsRead;
     }
-    auto node =
-        std::make_unique<SinkNode<K, V>>(NodeSite{wiring.task(), slot.name}, wiring.sink(topic_),
-                                         drop_null_keys_ && !keeps_null_keys(slot), values);
+    auto node = make_node<SinkNode<K, V>>(NodeSite{wiring.task(), slot.name}, wiring.sink(topic_),
+                                          drop_null_keys_ && !keeps_null_keys(slot), values);
     attach<K, V>(slot, wiring, *node);
     return node;
   }
@@ -175,8 +174,8 @@ class DynamicSinkFactory final : public NodeFactory {
  public:
   explicit DynamicSinkFactory(TopicChooser<K, V> choose) : choose_(std::move(choose)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<DynamicSinkNode<K, V>>(NodeSite{wiring.task(), slot.name},
-                                                        wiring.dynamic_sinks(), choose_);
+    auto node = make_node<DynamicSinkNode<K, V>>(NodeSite{wiring.task(), slot.name},
+                                                 wiring.dynamic_sinks(), choose_);
     attach<K, V>(slot, wiring, *node);
     return node;
   }

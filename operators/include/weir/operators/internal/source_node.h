@@ -166,7 +166,7 @@ class SourceNode final : public EmittingNode<K, V>, public SourceEntry {
   explicit SourceNode(const NodeSite& site) : site_(site) {}
 
   std::unique_ptr<SourceEntry> open_input(const SourceInput& input) override {
-    return std::make_unique<Reader>(site_, this->emitter_, input);
+    return std::unique_ptr<SourceEntry>(new Reader(site_, this->emitter_, input));
   }
   // Records go to the entries that open_input() returns.
   void consume(std::span<const RecordView> /*records*/, Flow& /*flow*/,

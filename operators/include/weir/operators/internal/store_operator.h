@@ -177,9 +177,9 @@ class StoreNodeFactory final : public NodeFactory {
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     auto node = std::apply(
         [&](const Arguments&... arguments) {
-          return std::make_unique<NodeType>(NodeSite{wiring.task(), slot.name},
-                                            wiring.store(slot.stores.front()),
-                                            slot.sends_old_values, arguments...);
+          return make_node<NodeType>(NodeSite{wiring.task(), slot.name},
+                                     wiring.store(slot.stores.front()), slot.sends_old_values,
+                                     arguments...);
         },
         arguments_);
     // On the raw path, a function's argument is decoded a second time after its check.

@@ -126,7 +126,7 @@ SuppressTypes suppress_types() {
   return {declare_store<K, V>({}), kIsWindowed<K>,
           [](const NodeSlot& slot, Wiring& wiring, const SuppressOptions& options) {
             return wire<K, Change<V>>(slot, wiring,
-                                      std::make_unique<SuppressNode<K, V>>(slot, wiring, options));
+                                      make_node<SuppressNode<K, V>>(slot, wiring, options));
           }};
 }
 

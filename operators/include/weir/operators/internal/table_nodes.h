@@ -129,10 +129,10 @@ class TableInputFactory final : public NodeFactory {
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     const NodeSite site{wiring.task(), slot.name};
     if (slot.stores.empty()) {
-      return wire<InK, InV>(slot, wiring, std::make_unique<TablePassNode<InK, InV>>(site));
+      return wire<InK, InV>(slot, wiring, make_node<TablePassNode<InK, InV>>(site));
     }
-    auto node = std::make_unique<TableSourceStoreNode<InK, InV>>(
-        site, wiring.store(slot.stores.front()), slot.sends_old_values);
+    auto node = make_node<TableSourceStoreNode<InK, InV>>(site, wiring.store(slot.stores.front()),
+                                                          slot.sends_old_values);
     RawReceiver* raw = node->raw_receiver();
     return wire<InK, InV>(slot, wiring, std::move(node), raw);
   }
@@ -253,7 +253,7 @@ class TableFunctionFactory final : public MappedTableFactory {
     const bool skips_empty = NodeType::kSkipsEmpty && !has_versioned_input(slot);
     if constexpr (Serdeable<K> && Serdeable<R>) {
       if (!slot.stores.empty()) {
-        auto node = std::make_unique<MaterializedNode<NodeType, K, R>>(
+        auto node = make_node<MaterializedNode<NodeType, K, R>>(
             site, wiring.store(slot.stores.front()), slot.sends_old_values, skips_empty, function_);
         attach<K, Change<V>>(slot, wiring, node->inner());
         wiring.set_emitter(slot.id, node->emitter());
@@ -261,8 +261,7 @@ class TableFunctionFactory final : public MappedTableFactory {
       }
     }
     return wire<K, Change<V>>(
-        slot, wiring,
-        std::make_unique<NodeType>(site, slot.sends_old_values, skips_empty, function_));
+        slot, wiring, make_node<NodeType>(site, slot.sends_old_values, skips_empty, function_));
   }
   SerdeFactory input_serde() const override { return serde_factory<V>(); }
   std::unique_ptr<ErasedFunction> make_function(const NodeSite& site) const override {
@@ -441,8 +440,8 @@ class ChangeSinkFactory final : public NodeFactory {
  public:
   explicit ChangeSinkFactory(std::string topic) : topic_(std::move(topic)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<ChangeSinkNode<K, V>>(NodeSite{wiring.task(), slot.name},
-                                                       wiring.sink(topic_));
+    auto node =
+        make_node<ChangeSinkNode<K, V>>(NodeSite{wiring.task(), slot.name}, wiring.sink(topic_));
     attach<K, Change<V>>(slot, wiring, *node);
     return node;
   }

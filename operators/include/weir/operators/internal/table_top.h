@@ -117,8 +117,8 @@ class TableTopFactory final : public NodeFactory {
  public:
   explicit TableTopFactory(Ranking<V> ranking) : ranking_(std::move(ranking)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return wire<K, Change<V>>(
-        slot, wiring, std::make_unique<TableTopNode<K, V, RankKey>>(slot, wiring, ranking_));
+    return wire<K, Change<V>>(slot, wiring,
+                              make_node<TableTopNode<K, V, RankKey>>(slot, wiring, ranking_));
   }
 
  private:

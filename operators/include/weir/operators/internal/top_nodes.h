@@ -171,7 +171,7 @@ class TopFactory final : public NodeFactory {
  public:
   explicit TopFactory(Ranking<PlainOf<V>> ranking) : ranking_(std::move(ranking)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return wire<K, V>(slot, wiring, std::make_unique<TopNode<K, V>>(slot, wiring, ranking_));
+    return wire<K, V>(slot, wiring, make_node<TopNode<K, V>>(slot, wiring, ranking_));
   }
 
  private:
@@ -185,7 +185,7 @@ class WindowTopFactory final : public WindowFactoryBase {
       : WindowFactoryBase(std::move(options)), ranking_(std::move(ranking)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     return wire<K, V>(slot, wiring,
-                      std::make_unique<WindowTopNode<K, V>>(slot, wiring, options(), ranking_));
+                      make_node<WindowTopNode<K, V>>(slot, wiring, options(), ranking_));
   }
 
  private:
@@ -202,7 +202,7 @@ void require_final_windows(const Handle& table, std::string_view name);
 template <class K, class V>
 Handle add_top(const GroupInput& input, std::string_view name, const Ranking<PlainOf<V>>& ranking) {
   return plan_top(input, declare_store<K, V>(name), ranking.top, nullptr,
-                  std::make_shared<TopFactory<K, V>>(ranking));
+                  make_factory<TopFactory<K, V>>(ranking));
 }
 
 template <class K, class V>
@@ -211,7 +211,7 @@ Handle add_window_top(const GroupInput& input, WindowOptions options, std::strin
   options.emit = Emit::kOnClose;
   options.result_time = ResultTime::kWindowEnd;
   return plan_top(input, declare_store<K, V>(name), ranking.top, &options,
-                  std::make_shared<WindowTopFactory<K, V>>(options, ranking));
+                  make_factory<WindowTopFactory<K, V>>(options, ranking));
 }
 
 // Has no effect unless the input is repartitioned.
@@ -219,7 +219,7 @@ template <class K, class V>
 GroupInput add_top_filter(const GroupInput& input, std::string_view name,
                           const Ranking<PlainOf<V>>& ranking, const TimeSlices& slices) {
   using Factory = FunctionFactory<TopFilterNode<K, V>, K, V, Ranking<PlainOf<V>>, TimeSlices>;
-  return plan_top_filter(input, name, std::make_shared<Factory>(ranking, slices));
+  return plan_top_filter(input, name, make_factory<Factory>(ranking, slices));
 }
 
 }  // namespace weir::internal

@@ -267,8 +267,8 @@ class WindowFactory final : public WindowFactoryBase {
         adder_(std::move(adder)) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<WindowNode<K, V, A, ResultKey>>(slot, wiring, options(),
-                                                                 functions_, adder_);
+    auto node =
+        make_node<WindowNode<K, V, A, ResultKey>>(slot, wiring, options(), functions_, adder_);
     RawReceiver* raw = node->raw_receiver();
     return wire<K, V>(slot, wiring, std::move(node), raw);
   }
