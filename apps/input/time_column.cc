@@ -194,7 +194,7 @@ CellText TimeColumn::to_text(internal::Iso8601Time time, bool has_zone, unsigned
   const int year = static_cast<int>(date.year());
   char* at = year >= 0 && year <= 9999
                  ? put_two_digits(year % 100, put_two_digits(year / 100, text_.data()))
-                 : fmt::format_to(text_.data(), "{:04}", year);
+                 : std::ranges::copy(fmt::format("{:04}", year), text_.data()).out;
   *at = '-';
   *put_two_digits(static_cast<unsigned>(date.month()), at + 1) = '-';
   at = put_two_digits(static_cast<unsigned>(date.day()), at + 4);

@@ -12,7 +12,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -97,23 +96,22 @@ std::string recovery_text(const log::PartitionRecovery& recovery) {
     return fmt::format("{}: unavailable: {}\n", name, recovery.failure.error().message());
   }
   std::string text = fmt::format("{}: {} bytes scanned", name, recovery.scanned_bytes);
-  const auto out = std::back_inserter(text);
   if (recovery.replayed_bytes > 0) {
-    fmt::format_to(out, ", {} bytes from the write-ahead log", recovery.replayed_bytes);
+    text += fmt::format(", {} bytes from the write-ahead log", recovery.replayed_bytes);
   }
   if (recovery.cut_bytes > 0) {
-    fmt::format_to(out, ", {} bytes truncated from offset {} ({})", recovery.cut_bytes,
-                   recovery.cut_from.value(), recovery.reason);
+    text += fmt::format(", {} bytes truncated from offset {} ({})", recovery.cut_bytes,
+                        recovery.cut_from.value(), recovery.reason);
   }
   if (recovery.segments_removed > 0) {
-    fmt::format_to(out, ", {} removed", quantity(recovery.segments_removed, "segment"));
+    text += fmt::format(", {} removed", quantity(recovery.segments_removed, "segment"));
   }
   if (recovery.indexes_rebuilt > 0) {
-    fmt::format_to(out, ", {} rebuilt", quantity(recovery.indexes_rebuilt, "index", "es"));
+    text += fmt::format(", {} rebuilt", quantity(recovery.indexes_rebuilt, "index", "es"));
   }
   text += "\n";
   for (const std::string& what : recovery.damaged) {
-    fmt::format_to(out, "{}: damaged: {}\n", name, what);
+    text += fmt::format("{}: damaged: {}\n", name, what);
   }
   return text;
 }

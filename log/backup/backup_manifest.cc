@@ -47,17 +47,16 @@ std::string object_items(const DataObject& object) {
 }
 
 void append_log(const BackedUpLog& log, std::string& text) {
-  fmt::format_to(std::back_inserter(text),
-                 R"({{"topic":{},"topicId":"{}","partition":{},"leaderEpoch":{},)"
-                 R"("logStartOffset":{},"endOffset":{},"tombstoneHorizon":{},"chunks":[)",
-                 json_string(log.name.topic), log.topic_id.to_string(), log.name.partition.value(),
-                 log.leader_epoch.value(), log.log_start.value(), log.end.value(),
-                 log.tombstone_horizon.value());
+  text += fmt::format(R"({{"topic":{},"topicId":"{}","partition":{},"leaderEpoch":{},)"
+                      R"("logStartOffset":{},"endOffset":{},"tombstoneHorizon":{},"chunks":[)",
+                      json_string(log.name.topic), log.topic_id.to_string(),
+                      log.name.partition.value(), log.leader_epoch.value(), log.log_start.value(),
+                      log.end.value(), log.tombstone_horizon.value());
   for (const Chunk& chunk : log.chunks) {
-    fmt::format_to(std::back_inserter(text), "{}\n [{},{},{},{},{},\"{}\"]",
-                   &chunk == log.chunks.data() ? "" : ",", object_items(chunk.object),
-                   chunk.from.value(), chunk.end.value(), chunk.last_epoch.value(), chunk.last_crc,
-                   chunk.segment.is_zero() ? "" : chunk.segment.to_string());
+    text += fmt::format("{}\n [{},{},{},{},{},\"{}\"]", &chunk == log.chunks.data() ? "" : ",",
+                        object_items(chunk.object), chunk.from.value(), chunk.end.value(),
+                        chunk.last_epoch.value(), chunk.last_crc,
+                        chunk.segment.is_zero() ? "" : chunk.segment.to_string());
   }
   text += "]}";
 }

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include <iterator>
 #include <tuple>
 #include <type_traits>
 
@@ -149,7 +148,7 @@ void write_value(const T& value, std::string& out) {
   if constexpr (std::is_same_v<T, std::string>) {
     out += json_string(value);
   } else if constexpr (std::is_arithmetic_v<T>) {
-    fmt::format_to(std::back_inserter(out), "{}", value);
+    out += fmt::format("{}", value);
   } else if constexpr (IsStrongNumber<T> || IsOptional<T>) {
     write_value(value.value(), out);
   } else if constexpr (HasMembers<T>) {
@@ -167,7 +166,7 @@ void write_value(const T& value, std::string& out) {
   } else if constexpr (IsMap<T>) {
     out += '{';
     for (const auto& [key, count] : value) {
-      fmt::format_to(std::back_inserter(out), "{}:{},", json_string(key), count);
+      out += fmt::format("{}:{},", json_string(key), count);
     }
     close_list('}', out);
   } else {

@@ -82,7 +82,7 @@ class Describer {
     };
     for (const SubTopology& part : plan_.sub_topologies) {
       append_globals_before(part.nodes.front());
-      fmt::format_to(std::back_inserter(out), "  Sub-topology: {}\n", number++);
+      out += fmt::format("  Sub-topology: {}\n", number++);
       for (const NodeId id : ordered(part.nodes)) {
         append_node(id, out);
       }
@@ -148,32 +148,31 @@ class Describer {
 
   void append_node(NodeId id, std::string& out) const {
     const PlanNode& node = plan_.nodes[id];
-    const auto end = std::back_inserter(out);
     switch (node.kind) {
       case NodeKind::kSource:
-        fmt::format_to(end, "    Source: {} (topics: [{}])\n", node.name,
-                       fmt::join(in_hash_set_order(node.topics), ", "));
+        out += fmt::format("    Source: {} (topics: [{}])\n", node.name,
+                           fmt::join(in_hash_set_order(node.topics), ", "));
         break;
       case NodeKind::kProcessor:
-        fmt::format_to(end, "    Processor: {} (stores: [{}])\n", node.name,
-                       fmt::join(stores_of(node), ", "));
+        out += fmt::format("    Processor: {} (stores: [{}])\n", node.name,
+                           fmt::join(stores_of(node), ", "));
         break;
       case NodeKind::kLanes:
-        fmt::format_to(end, "    Lanes: {} ({})\n", node.name, order_behind(node));
+        out += fmt::format("    Lanes: {} ({})\n", node.name, order_behind(node));
         break;
       case NodeKind::kSink:
         if (node.topics.empty()) {
-          fmt::format_to(end, "    Sink: {} (extractor class: {})\n", node.name, node.chooser);
+          out += fmt::format("    Sink: {} (extractor class: {})\n", node.name, node.chooser);
         } else {
-          fmt::format_to(end, "    Sink: {} (topic: {})\n", node.name, node.topics.front());
+          out += fmt::format("    Sink: {} (topic: {})\n", node.name, node.topics.front());
         }
         break;
     }
     if (node.kind != NodeKind::kSink) {
-      fmt::format_to(end, "      --> {}\n", names(children_[id]));
+      out += fmt::format("      --> {}\n", names(children_[id]));
     }
     if (node.kind != NodeKind::kSource) {
-      fmt::format_to(end, "      <-- {}\n", names(parents_[id]));
+      out += fmt::format("      <-- {}\n", names(parents_[id]));
     }
   }
 

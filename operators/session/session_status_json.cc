@@ -25,8 +25,9 @@ std::string_view state_of(const SessionStatus& status) {
 std::string partition_json(const PartitionSignals& one) {
   std::string oldest;
   for (std::size_t state = 0; state < kRecordStates; ++state) {
-    fmt::format_to(std::back_inserter(oldest), R"({}"{}":{})", state == 0 ? "" : ",",
-                   record_state_name(static_cast<RecordState>(state)), ms(one.oldest[state]));
+    oldest +=
+        fmt::format(R"({}"{}":{})", state == 0 ? "" : ",",
+                    record_state_name(static_cast<RecordState>(state)), ms(one.oldest[state]));
   }
   return fmt::format(
       R"({{"topic":{},"partition":{},"position":{},"committed":{},"end":{},"lag":{},"lagMs":{},)"

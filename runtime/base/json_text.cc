@@ -52,7 +52,7 @@ void append_escaped(std::string& text, char c) {
       break;
     default:
       if (static_cast<unsigned char>(c) < 0x20U) {
-        fmt::format_to(std::back_inserter(text), "\\u{:04x}", static_cast<unsigned char>(c));
+        text += fmt::format("\\u{:04x}", static_cast<unsigned char>(c));
       } else {
         text += c;
       }
@@ -65,7 +65,7 @@ std::string hex_text(std::string_view bytes) {
   std::string text;
   text.reserve(bytes.size() * 2);
   for (const char byte : bytes) {
-    fmt::format_to(std::back_inserter(text), "{:02x}", static_cast<unsigned char>(byte));
+    text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   }
   return text;
 }

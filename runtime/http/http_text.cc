@@ -139,7 +139,7 @@ std::string url_encoded(std::string_view text) {
     if (is_plain) {
       encoded += c;
     } else {
-      fmt::format_to(std::back_inserter(encoded), "%{:02X}", static_cast<unsigned char>(c));
+      encoded += fmt::format("%{:02X}", static_cast<unsigned char>(c));
     }
   }
   return encoded;

@@ -88,7 +88,7 @@ std::optional<Offset> LeaderEpochCache::end_offset(LeaderEpoch epoch, Offset log
 std::string LeaderEpochCache::encode() const {
   std::string text = fmt::format("0\n{}\n", entries_.size());
   for (const EpochStart& entry : entries_) {
-    fmt::format_to(std::back_inserter(text), "{} {}\n", entry.epoch.value(), entry.start.value());
+    text += fmt::format("{} {}\n", entry.epoch.value(), entry.start.value());
   }
   return text;
 }

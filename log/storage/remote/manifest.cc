@@ -154,23 +154,21 @@ std::string encode_manifest(const Manifest& manifest) {
       kBucketFormatVersion, json_string(manifest.name.topic), manifest.topic_id.to_string(),
       manifest.name.partition.value(), manifest.partitions, manifest.leader_epoch.value(),
       manifest.revision, manifest.written_ms, manifest.log_start.value());
-  const auto out = std::back_inserter(text);
   std::string_view separator;
   for (const auto& [key, value] : manifest.config) {
-    fmt::format_to(out, "{}{}:{}", separator, json_string(key), json_string(value));
+    text += fmt::format("{}{}:{}", separator, json_string(key), json_string(value));
     separator = ",";
   }
   text += "},\n\"segments\":[";
   separator = "\n";
   for (const RemoteSegment& segment : manifest.segments) {
-    fmt::format_to(out,
-                   R"({}{{"baseOffset":{},"nextOffset":{},"leaderEpoch":{},"nonce":"{:016x}",)"
-                   R"("bytes":{},"crc32c":"{:08x}","maxTimestamp":{},"uploadedMs":{},)"
-                   R"("lastBatchEpoch":{},"lastBatchCrc":"{:08x}"}})",
-                   separator, segment.base_offset.value(), segment.next_offset.value(),
-                   segment.leader_epoch.value(), segment.nonce, segment.size_bytes, segment.crc,
-                   segment.max_timestamp, segment.uploaded_ms, segment.last_epoch.value(),
-                   segment.last_crc);
+    text += fmt::format(R"({}{{"baseOffset":{},"nextOffset":{},"leaderEpoch":{},"nonce":"{:016x}",)"
+                        R"("bytes":{},"crc32c":"{:08x}","maxTimestamp":{},"uploadedMs":{},)"
+                        R"("lastBatchEpoch":{},"lastBatchCrc":"{:08x}"}})",
+                        separator, segment.base_offset.value(), segment.next_offset.value(),
+                        segment.leader_epoch.value(), segment.nonce, segment.size_bytes,
+                        segment.crc, segment.max_timestamp, segment.uploaded_ms,
+                        segment.last_epoch.value(), segment.last_crc);
     separator = ",\n";
   }
   text += "],\n";
