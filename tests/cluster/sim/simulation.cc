@@ -2,6 +2,8 @@
 
 #include "tests/support/size_of_run.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <oneapi/tbb/global_control.h>
 
 #include <algorithm>

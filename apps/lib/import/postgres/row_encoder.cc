@@ -3,6 +3,7 @@
 #include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -67,6 +67,10 @@ void write_log(LogLevel level, fmt::string_view format, fmt::format_args args);
 namespace weir::internal {
 template <class... Args>
 void log_line(LogLevel level, fmt::format_string<Args...> format, Args&&... args) {
-  write_log(level, format, fmt::make_format_args(args...));
+  if constexpr (requires { format.get(); }) {  // fmt 9 has only the conversion, which 12 deprecates
+    write_log(level, format.get(), fmt::make_format_args(args...));
+  } else {
+    write_log(level, format, fmt::make_format_args(args...));
+  }
 }
 }  // namespace weir::internal
