@@ -69,7 +69,8 @@ weir_library(state DEPENDS runtime EXCLUDE "/state/(avro|schemas|registry)/"
   LINK_PUBLIC nlohmann_json::nlohmann_json Boost::headers
   LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf simdjson::simdjson)
 weir_proto(state state/checkpoint/position_record.proto)
-weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf weir_cctz::cctz)
+weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf)
+target_compile_definitions(weir_operators PRIVATE WEIR_ZONEINFO_DIR="${WEIR_ZONEINFO_DIR}")
 weir_proto(operators operators/plan/recorded_plan.proto)
 
 if(WEIR_DEMO_ONLY)

@@ -26,7 +26,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "C++20 headers, static libraries, and CMake and pkg-config files.")
 # What weirConfig.cmake looks for.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libbz2-dev libcctz-dev "libcurl4-openssl-dev | libcurl-dev"
+  libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libbz2-dev "libcurl4-openssl-dev | libcurl-dev"
   libexpat1-dev libfmt-dev liblz4-dev liblzma-dev libpcre2-dev libpq-dev libprotobuf-dev librdkafka-dev libre2-dev
   librocksdb-dev libsimdjson-dev libsnappy-dev libssl-dev libtbb-dev libxxhash-dev libzstd-dev nlohmann-json3-dev
   pkg-config tzdata zlib1g-dev)

@@ -21,8 +21,11 @@ if(NOT WEIR_DEMO_ONLY)
   # On Debian 13, pkg-config needs most of a minute for RE2's dependencies on Abseil. Weir calls none of them.
   weir_import_library(re2 re2/re2.h)
 endif()
-# Debian ships neither a CMake nor a pkg-config file for cctz.
-weir_import_library(cctz)
+find_path(WEIR_ZONEINFO_DIR Etc/UTC PATH_SUFFIXES share/zoneinfo NO_SYSTEM_ENVIRONMENT_PATH NO_CMAKE_FIND_ROOT_PATH
+  DOC "Where programs look for a time zone that /usr/share/zoneinfo lacks, such as a conda environment's tzdata")
+if(NOT WEIR_ZONEINFO_DIR)
+  set(WEIR_ZONEINFO_DIR /usr/share/zoneinfo)
+endif()
 set(weir_saved_module_path "${CMAKE_MODULE_PATH}")
 find_package(RocksDB REQUIRED)
 set(CMAKE_MODULE_PATH "${weir_saved_module_path}")

@@ -6,7 +6,7 @@ set(weir_pkg_config_names
   nlohmann_json::nlohmann_json=nlohmann_json OpenSSL::Crypto=libcrypto OpenSSL::SSL=libssl PkgConfig::weir_libpq=libpq
   PkgConfig::weir_lz4=liblz4 PkgConfig::weir_pcre2=libpcre2-8 PkgConfig::weir_rdkafka=rdkafka weir_re2::re2=-lre2
   PkgConfig::weir_xxhash=libxxhash protobuf::libprotobuf=protobuf RocksDB::rocksdb-shared=rocksdb
-  simdjson::simdjson=simdjson Snappy::snappy=-lsnappy TBB::tbb=tbb Threads::Threads=-pthread weir_cctz::cctz=-lcctz
+  simdjson::simdjson=simdjson Snappy::snappy=-lsnappy TBB::tbb=tbb Threads::Threads=-pthread
   ZLIB::ZLIB=zlib zstd::libzstd_shared=libzstd)
 
 # weir_pkg_config_name(VARIABLE TARGET)

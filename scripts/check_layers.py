@@ -64,7 +64,6 @@ THIRD_PARTY = {
     "google/protobuf": ("Protocol Buffers", {"state", "operators"}),
     "librdkafka": ("librdkafka", {"log"}),
     "openssl": ("OpenSSL", {"log"}),
-    "cctz": ("cctz", {"operators"}),
     "simdjson": ("simdjson", {"state"}),
     "pcre2": ("PCRE2", {"state"}),
     "curl": ("libcurl", {"state", "log"}),

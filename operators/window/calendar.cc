@@ -1,5 +1,7 @@
 #include "operators/window/calendar.h"
 
+#include "operators/window/civil_date.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -52,23 +54,24 @@ Status Calendar::validate() const {
                            zone_name_));
 }
 
-cctz::civil_day Calendar::first_day(cctz::civil_day day, std::int64_t periods) const {
+std::int64_t Calendar::first_day(std::int64_t day, std::int64_t periods) const {
   if (const std::int64_t months = info_of(unit_).months; months != 0) {
-    return cctz::civil_month(day) - ((day.month() - 1) % months) + (periods * months);
+    const auto [year, month] = civil::month_of(day);
+    return civil::first_day_of({year, month - ((month - 1) % months) + (periods * months)});
   }
   if (unit_ == CalendarUnit::kWeek) {
-    day = cctz::prev_weekday(day + 1, cctz::weekday::monday);
+    day = civil::last_weekday(std::chrono::Monday, day);
   }
   return day + (periods * info_of(unit_).days_max);
 }
 
-Timestamp Calendar::first_instant(cctz::civil_day day) const {
-  return 1000 * zone_.first_time_at(cctz::civil_second(day) - cctz::civil_second());
+Timestamp Calendar::first_instant(std::int64_t day) const {
+  return 1000 * zone_.first_time_at(day * civil::kSecondsPerDay);
 }
 
 Calendar::Period Calendar::period_of(Timestamp time) const {
   const std::int64_t seconds = time / 1000;
-  const cctz::civil_day day(cctz::civil_second() + seconds + zone_.offset_at(seconds));
+  const std::int64_t day = civil::day_of(seconds + zone_.offset_at(seconds));
   const Timestamp next = first_instant(first_day(day, 1));
   if (time >= next) {  // the clocks were set back across midnight
     return {next, first_instant(first_day(day, 2))};

@@ -3,7 +3,6 @@
 #include <weir/operators/internal/time_zone.h>
 #include <weir/operators/windows.h>
 
-#include <cctz/civil_time.h>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -33,9 +32,10 @@ class Calendar {
   const std::string& zone_name() const { return zone_name_; }
 
  private:
+  // Days count from 1970-01-01.
   // The first day of the period that lies `periods` after the one that contains `day`.
-  cctz::civil_day first_day(cctz::civil_day day, std::int64_t periods) const;
-  Timestamp first_instant(cctz::civil_day day) const;
+  std::int64_t first_day(std::int64_t day, std::int64_t periods) const;
+  Timestamp first_instant(std::int64_t day) const;
 
   CalendarUnit unit_;
   std::string zone_name_;

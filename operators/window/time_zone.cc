@@ -1,9 +1,10 @@
+#include "operators/window/civil_date.h"
+
 #include <weir/operators/internal/time_zone.h>
 #include <weir/runtime/endian.h>
 #include <weir/runtime/file_system.h>
 
 #include <algorithm>
-#include <cctz/time_zone.h>
 #include <cstdlib>
 #include <utility>
 
@@ -37,19 +38,52 @@ std::optional<TzifBlock> take_tzif_block(std::string_view& rest, std::size_t tim
   return block;
 }
 
+// The offset of "UTC" or of a name like "Fixed/UTC-03:30:00", up to a day.
+std::optional<std::int64_t> fixed_zone_offset(std::string_view name) {
+  if (name == "UTC") {
+    return 0;
+  }
+  constexpr std::string_view kPattern = "Fixed/UTC+00:00:00";
+  constexpr std::size_t kSign = kPattern.find('+');
+  const auto matches = [](char c, char pattern) {
+    return c == pattern || (pattern == '+' && c == '-') || (pattern == '0' && c >= '0' && c <= '9');
+  };
+  if (!std::ranges::equal(name, kPattern, matches)) {
+    return std::nullopt;
+  }
+  int seconds = 0;
+  for (std::size_t i = kSign + 1; i < name.size(); i += 3) {
+    seconds = (60 * seconds) + (10 * (name[i] - '0')) + (name[i + 1] - '0');
+  }
+  if (seconds > civil::kSecondsPerDay) {
+    return std::nullopt;
+  }
+  return name[kSign] == '-' ? -seconds : seconds;
+}
+
+Result<std::string> read_zone_file(const std::string& name) {
+  const auto read_from = [&name](const char* folder) {
+    return read_file(posix_file_system(), join_path(folder, name));
+  };
+  const char* directory = std::getenv("TZDIR");  // NOLINT(concurrency-mt-unsafe): never set by Weir
+  if (directory != nullptr && *directory != '\0') {
+    return read_from(directory);
+  }
+  if (Result<std::string> file = read_from("/usr/share/zoneinfo"); file.ok()) {
+    return file;
+  }
+  return read_from(WEIR_ZONEINFO_DIR);
+}
+
 }  // namespace
 
 std::optional<TimeZone> TimeZone::load(const std::string& name) {
-  if (cctz::time_zone fixed;
-      (name == "UTC" || name.starts_with("Fixed/")) && cctz::load_time_zone(name, &fixed)) {
+  if (const std::optional<std::int64_t> offset = fixed_zone_offset(name)) {
     TimeZone zone;
-    zone.offsets_ = {fixed.lookup(cctz::time_point<cctz::seconds>()).offset};
+    zone.offsets_ = {*offset};
     return zone;
   }
-  const char* directory = std::getenv("TZDIR");  // NOLINT(concurrency-mt-unsafe): never set by Weir
-  const bool is_set = directory != nullptr && *directory != '\0';
-  const Result<std::string> file =
-      read_file(posix_file_system(), join_path(is_set ? directory : "/usr/share/zoneinfo", name));
+  const Result<std::string> file = read_zone_file(name);
   return file.ok() ? parse(*file) : std::nullopt;
 }
 
@@ -92,8 +126,7 @@ std::int64_t TimeZone::offset_at(std::int64_t time) const {
 
 // No offset exceeds a day, and no zone changes twice within two days.
 std::int64_t TimeZone::first_time_at(std::int64_t local) const {
-  constexpr std::int64_t kDay = 86'400;
-  const std::int64_t before = offset_at(local - kDay);
+  const std::int64_t before = offset_at(local - civil::kSecondsPerDay);
   std::int64_t high = local - before;
   if (offset_at(high) == before) {
     return high;

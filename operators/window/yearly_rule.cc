@@ -1,7 +1,8 @@
+#include "operators/window/civil_date.h"
+
 #include <weir/operators/internal/yearly_rule.h>
 
 #include <algorithm>
-#include <cctz/civil_time.h>
 #include <charconv>
 
 namespace weir::internal {
@@ -67,19 +68,19 @@ class TzParser {
   bool is_valid_ = true;
 };
 
-cctz::civil_day day_of_change(const YearlyRule::Change& change, cctz::year_t year) {
+std::int64_t day_of_change(const YearlyRule::Change& change, std::int64_t year) {
   constexpr int kFirstOfMarch = 60;
+  const auto first_of = [year](int month) { return civil::first_day_of({year, month}); };
   if (change.kind == RuleKind::kDayFromZero) {
-    return cctz::civil_day(year, 1, 1 + change.day);
+    return first_of(1) + change.day;
   }
   if (change.kind == RuleKind::kDayWithoutLeap) {
-    return change.day < kFirstOfMarch ? cctz::civil_day(year, 1, change.day)
-                                      : cctz::civil_day(year, 3, 1 + change.day - kFirstOfMarch);
+    return change.day < kFirstOfMarch ? first_of(1) + change.day - 1
+                                      : first_of(3) + change.day - kFirstOfMarch;
   }
-  const auto weekday = static_cast<cctz::weekday>((change.day + 6) % 7);
-  const cctz::civil_day day = cctz::next_weekday(cctz::civil_day(year, change.month, 0), weekday) +
-                              (std::int64_t{7} * (change.week - 1));
-  return day.month() == change.month ? day : day - 7;
+  const std::int64_t week_end = std::min(first_of(change.month) + (std::int64_t{7} * change.week),
+                                         first_of(change.month + 1));
+  return civil::last_weekday(std::chrono::weekday(static_cast<unsigned>(change.day)), week_end - 1);
 }
 
 }  // namespace
@@ -108,19 +109,18 @@ std::int64_t YearlyRule::offset_at(std::int64_t time) const {
   if (daylight_ == standard_) {
     return standard_;
   }
-  constexpr cctz::civil_second kEpoch;
-  const cctz::year_t now = (kEpoch + time).year();
+  const std::int64_t now = civil::month_of(civil::day_of(time)).year;
   std::int64_t latest = INT64_MIN;
   std::int64_t offset = standard_;
-  const auto consider = [&](const Change& change, cctz::year_t year, bool starts_daylight) {
-    const std::int64_t at = (cctz::civil_second(day_of_change(change, year)) - kEpoch) +
-                            change.time - (starts_daylight ? standard_ : daylight_);
+  const auto consider = [&](const Change& change, std::int64_t year, bool starts_daylight) {
+    const std::int64_t at = (day_of_change(change, year) * civil::kSecondsPerDay) + change.time -
+                            (starts_daylight ? standard_ : daylight_);
     if (at <= time && at >= latest) {
       latest = at;
       offset = starts_daylight ? daylight_ : standard_;
     }
   };
-  for (cctz::year_t year = now - 1; year <= now + 1; ++year) {
+  for (std::int64_t year = now - 1; year <= now + 1; ++year) {
     consider(start_, year, true);
     consider(end_, year, false);
   }

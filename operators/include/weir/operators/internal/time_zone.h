@@ -10,12 +10,13 @@
 
 namespace weir::internal {
 
-// The UTC offsets of a time zone. It reads TZif files (RFC 8536) itself, because cctz 2.3 gets
-// wrong offsets from the compact ones that zic writes by default. Times and offsets are seconds.
-// Immutable; UTC by default.
+// The UTC offsets of a time zone. It reads TZif files (RFC 8536) itself, because g++ 12 has no
+// std::chrono::time_zone. Times and offsets are seconds. Immutable; UTC by default.
 class TimeZone {
  public:
-  // From $TZDIR or /usr/share/zoneinfo. nullopt if there is no such zone or its file is damaged.
+  // From $TZDIR if it is set. Otherwise from /usr/share/zoneinfo, or else from the tzdata that the
+  // build found. "UTC" and names like "Fixed/UTC+05:30:00" need no file.
+  // nullopt if there is no such zone or its file is damaged.
   static std::optional<TimeZone> load(const std::string& name);
   static std::optional<TimeZone> parse(std::string_view tzif);
 
