@@ -1,9 +1,12 @@
 #include "bench/rocksdb_table.h"
 
+#include "state/rocksdb/open_rocksdb.h"
+
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
 
 #include <cstring>
+#include <utility>
 
 namespace weir::bench {
 namespace {
@@ -20,7 +23,7 @@ std::int64_t number_in(const rocksdb::Slice& bytes) {
 
 class Table final : public RocksDbTable {
  public:
-  explicit Table(rocksdb::DB* db) : db_(db) { write_.disableWAL = true; }
+  explicit Table(std::unique_ptr<rocksdb::DB> db) : db_(std::move(db)) { write_.disableWAL = true; }
 
   Result<std::optional<std::int64_t>> get(std::string_view key) override {
     const rocksdb::Status found = db_->Get(rocksdb::ReadOptions(), db_->DefaultColumnFamily(),
@@ -66,9 +69,10 @@ Result<std::unique_ptr<RocksDbTable>> RocksDbTable::open(const std::string& fold
   rocksdb::Options options;
   options.create_if_missing = true;
   options.info_log_level = rocksdb::ERROR_LEVEL;
-  rocksdb::DB* db = nullptr;
-  WEIR_TRY(to_status(rocksdb::DB::Open(options, folder + "/rocksdb", &db)));
-  return std::unique_ptr<RocksDbTable>(std::make_unique<Table>(db));
+  std::unique_ptr<rocksdb::DB> db;
+  WEIR_TRY(to_status(state::open_rocksdb(
+      db, [&](auto* opened) { return rocksdb::DB::Open(options, folder + "/rocksdb", opened); })));
+  return std::unique_ptr<RocksDbTable>(std::make_unique<Table>(std::move(db)));
 }
 
 }  // namespace weir::bench

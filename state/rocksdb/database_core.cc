@@ -2,6 +2,7 @@
 
 #include "state/checkpoint/position_record.h"
 #include "state/rocksdb/key_format.h"
+#include "state/rocksdb/open_rocksdb.h"
 #include "state/rocksdb/status_mapping.h"
 
 #include <weir/runtime/logger.h>
@@ -218,19 +219,19 @@ Status DatabaseCore::open_database(bool read_only) {
     descriptors.emplace_back(name, options_);
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* db = nullptr;
   // OpenForReadOnly() is undefined while another process writes. A secondary instance needs its
   // own path only for an info log file, which QuietLogger replaces.
-  const rocksdb::Status opened =
-      read_only ? rocksdb::DB::OpenAsSecondary(options_, path_, path_, descriptors, &handles, &db)
-                : rocksdb::DB::Open(options_, path_, descriptors, &handles, &db);
+  const rocksdb::Status opened = open_rocksdb(db_, [&](auto* db) {
+    return read_only
+               ? rocksdb::DB::OpenAsSecondary(options_, path_, path_, descriptors, &handles, db)
+               : rocksdb::DB::Open(options_, path_, descriptors, &handles, db);
+  });
   if (!opened.ok()) {
     if (std::optional<Error> locked = adapter_->lock_failure()) {
       return std::move(*locked).with_context(doing);
     }
     return to_error(opened, doing);
   }
-  db_.reset(db);
   const MutexLock lock(mutex_);
   for (std::size_t i = 0; i < names.size(); ++i) {
     families_.emplace(names[i], std::make_shared<FamilyHandle>(*db_, handles[i]));

@@ -1,5 +1,6 @@
 #include "state/rocksdb/file_system_adapter.h"
 #include "state/rocksdb/key_format.h"
+#include "state/rocksdb/open_rocksdb.h"
 #include "state/rocksdb/status_mapping.h"
 #include "tests/state/store/changelog_sink.h"
 
@@ -181,11 +182,12 @@ void write_run(FileSystem& files, int level, int rows, char fill) {
 #endif
   options.level_compaction_dynamic_level_bytes = false;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::Open(options, "state", {{"default", options}, {"counts-0", options}},
-                                &handles, &opened)
-                  .ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  const rocksdb::Status status = open_rocksdb(db, [&](auto* opened) {
+    return rocksdb::DB::Open(options, "state", {{"default", options}, {"counts-0", options}},
+                             &handles, opened);
+  });
+  ASSERT_TRUE(status.ok());
   for (int row = 0; row < rows; ++row) {
     EXPECT_TRUE(
         db->Put({}, handles[1], stored_key(std::to_string(row)), std::string(1'000, fill)).ok());
