@@ -11,7 +11,7 @@ add_library(weir_cli_base STATIC ${base_sources})
 weir_compile_fast(weir_cli_base)
 target_include_directories(weir_cli_base PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
 target_link_libraries(weir_cli_base PUBLIC weir::log weir::operators PRIVATE ZLIB::ZLIB zstd::libzstd_shared
-                      LibLZMA::LibLZMA BZip2::BZip2 $<BUILD_INTERFACE:weir_warnings>)
+                      LibLZMA::LibLZMA BZip2::BZip2 Iconv::Iconv $<BUILD_INTERFACE:weir_warnings>)
 
 # scripts/demo builds only word_count_local, which shares everything but main() with word_count.
 file(GLOB word_count_sources CONFIGURE_DEPENDS word_count/*.cc)

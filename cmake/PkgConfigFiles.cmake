@@ -8,6 +8,11 @@ set(weir_pkg_config_names
   PkgConfig::weir_xxhash=libxxhash protobuf::libprotobuf=protobuf RocksDB::rocksdb-shared=rocksdb
   simdjson::simdjson=simdjson Snappy::snappy=-lsnappy TBB::tbb=tbb Threads::Threads=-pthread
   ZLIB::ZLIB=zlib zstd::libzstd_shared=libzstd)
+if(Iconv_IS_BUILT_IN)
+  list(APPEND weir_pkg_config_names Iconv::Iconv=)
+else()
+  list(APPEND weir_pkg_config_names Iconv::Iconv=-liconv)
+endif()
 
 # weir_pkg_config_name(VARIABLE TARGET)
 function(weir_pkg_config_name variable target)

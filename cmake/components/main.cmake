@@ -11,7 +11,7 @@ else()
   weir_needs(main weir::schemas CLI11::CLI11 LibLZMA::LibLZMA BZip2::BZip2)
   file(GLOB cli_sources CONFIGURE_DEPENDS apps/cli/*.cc apps/input/*.cc)
   weir_library(cli DEPENDS weir export SOURCES ${cli_sources} BASE_DIR apps/lib/main/include
-    LINK_PRIVATE weir::console ZLIB::ZLIB zstd::libzstd_shared LibLZMA::LibLZMA BZip2::BZip2
+    LINK_PRIVATE weir::console ZLIB::ZLIB zstd::libzstd_shared LibLZMA::LibLZMA BZip2::BZip2 Iconv::Iconv
     $<BUILD_INTERFACE:CLI11::CLI11>)
 endif()
 file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
