@@ -16,8 +16,8 @@
 
 namespace weir {
 
-/// Runs a topology as a program with the options of `word_count`, which override `options`. With
-/// `--read`, it runs on files and prints the results. Returns the exit code.
+/// Runs a topology as a program. Its command-line options, which `--help` lists, override
+/// `options`. With `--read`, it runs on files and prints the results. Returns the exit code.
 ///
 /// Threading: Call it once, from `main()`. It takes over the signals of the process.
 int run_main(int argc, char** argv, Topology topology, AppOptions options);
