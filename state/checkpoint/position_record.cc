@@ -38,7 +38,7 @@ std::string encode_position(const StorePosition& position) {
     record.set_restored(position.restored);
   }
   std::string bytes(kCrcSize, '\0');
-  record.AppendToString(&bytes);
+  bytes += record.SerializeAsString();
   store_be(bytes.data(), crc32c(ByteView(bytes).substr(kCrcSize)));
   return bytes;
 }

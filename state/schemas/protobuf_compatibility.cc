@@ -37,10 +37,10 @@ FieldDescriptor::Type encoding_group(const FieldDescriptor& field) {
   }
 }
 
-// Empty for a proto3 field without a label, and for the fields of a oneof.
+// Empty for a proto3 scalar without a label, and for the fields of a oneof.
 std::string_view declared_label(const FieldDescriptor& field) {
-  if (field.is_optional()) {
-    return field.has_optional_keyword() ? "optional" : "";
+  if (!field.is_required() && !field.is_repeated()) {
+    return field.has_presence() && field.real_containing_oneof() == nullptr ? "optional" : "";
   }
   return field.is_required() ? "required" : "repeated";
 }
@@ -57,7 +57,7 @@ std::string field_type_text(const FieldDescriptor& field) {
 }
 
 std::string_view name_in_package(const Descriptor& message) {
-  const std::string& package = message.file()->package();
+  const std::string_view package = message.file()->package();
   return std::string_view(message.full_name()).substr(package.empty() ? 0 : package.size() + 1);
 }
 
@@ -137,7 +137,7 @@ class MessageComparison {
   bool changes_numeric_label(const FieldDescriptor& reader, const FieldDescriptor& writer) const {
     return rules_ == Rules::kRegistry && FieldDescriptor::IsTypePackable(reader.type()) &&
            !declared_label(reader).empty() && !declared_label(writer).empty() &&
-           reader.label() != writer.label() && !reader.is_required();
+           declared_label(reader) != declared_label(writer) && !reader.is_required();
   }
 
   void compare_common_fields(const Descriptor& reader, const Descriptor& writer) {

@@ -2,12 +2,13 @@
 
 #include "state/schemas/protobuf_imports.h"
 
+#include <weir/runtime/internal/text.h>
+
 #include <fmt/format.h>
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/stubs/strutil.h>
 
 #include <algorithm>
 
@@ -26,7 +27,11 @@ Error invalid_protobuf(std::string_view cause) {
 
 class FirstSyntaxError final : public pb::io::ErrorCollector {
  public:
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  void RecordError(int line, pb::io::ColumnNumber column, absl::string_view cause) override {
+#else
   void AddError(int line, pb::io::ColumnNumber column, const std::string& cause) override {
+#endif
     if (message.empty()) {
       message = fmt::format("line {}, column {}: {}", line + 1, column + 1, cause);
     }
@@ -36,9 +41,15 @@ class FirstSyntaxError final : public pb::io::ErrorCollector {
 
 class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
  public:
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  void RecordError(absl::string_view /*file*/, absl::string_view element,
+                   const pb::Message* /*descriptor*/, ErrorLocation /*location*/,
+                   absl::string_view cause) override {
+#else
   void AddError(const std::string& /*file*/, const std::string& element,
                 const pb::Message* /*descriptor*/, ErrorLocation /*location*/,
                 const std::string& cause) override {
+#endif
     if (message.empty()) {
       message = fmt::format("{}: {}", element, cause);
     }
@@ -65,8 +76,8 @@ bool is_nested_too_deeply(const std::string& text) {
 
 Status parse_file_proto(const std::string& text, pb::FileDescriptorProto& file) {
   if (is_serialized_protobuf_file(text)) {
-    std::string bytes;
-    if (text.empty() || !pb::Base64Unescape(text, &bytes) || !file.ParseFromString(bytes)) {
+    const std::optional<std::string> bytes = from_protobuf_base64(text);
+    if (text.empty() || !bytes || !file.ParseFromString(*bytes)) {
       return invalid_protobuf("it is neither a .proto file nor a FileDescriptorProto in Base64");
     }
     return {};
@@ -111,6 +122,9 @@ Result<const pb::FileDescriptor*> build_with_imports(pb::DescriptorPool& pool,
   if (depth > 2 * ParsedSchema::kReferenceDepthMax) {
     return invalid_protobuf(fmt::format("the imports of {} form a cycle", file.name()));
   }
+  if (file.syntax() == "editions") {  // only some versions of libprotobuf know them
+    return invalid_protobuf("editions are not supported; use proto2 or proto3");
+  }
   if (file.package().size() > kProtoPackageBytesMax) {
     return invalid_protobuf("the package name is too long");
   }
@@ -131,9 +145,7 @@ Result<const pb::FileDescriptor*> build_with_imports(pb::DescriptorPool& pool,
 }
 
 std::string file_proto_base64(const pb::FileDescriptorProto& file) {
-  std::string text;
-  pb::Base64Escape(file.SerializeAsString(), &text);
-  return text;
+  return internal::to_base64(file.SerializeAsString());
 }
 
 std::string default_json_name(std::string_view name) {
@@ -141,7 +153,7 @@ std::string default_json_name(std::string_view name) {
   bool follows_underscore = false;
   for (const char c : name) {
     if (c != '_') {
-      json += follows_underscore ? pb::ascii_toupper(c) : c;
+      json += follows_underscore && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
     }
     follows_underscore = c == '_';
   }
@@ -208,6 +220,21 @@ void collect_messages(const pb::Descriptor& message, std::vector<const pb::Descr
 
 }  // namespace
 
+std::optional<std::string> from_protobuf_base64(std::string_view text) {
+  std::string digits(text);
+  std::erase_if(digits, [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); });
+  const std::size_t size = digits.find_last_not_of("=.") + 1;
+  const bool has_valid_padding = digits.size() == size || digits.size() == (size + 3) / 4 * 4;
+  if (!has_valid_padding || digits.find_first_of("-_") != std::string::npos) {
+    return std::nullopt;
+  }
+  digits.resize(size);
+  // Only the URL-safe form ignores the unused bits of the last digit.
+  std::ranges::replace(digits, '+', '-');
+  std::ranges::replace(digits, '/', '_');
+  return internal::from_base64(digits, internal::Base64Form::kUrlSafe);
+}
+
 bool is_serialized_protobuf_file(std::string_view text) {
   return text.find_first_of(";{") == std::string_view::npos;
 }
@@ -245,8 +272,12 @@ std::string print_protobuf_file(const pb::FileDescriptor& file) {
   if (marked == nullptr) {  // every registry and client accepts the other form too
     return serialize_protobuf_file(file);
   }
-  return pb::StringReplace(marked->DebugString(), std::string(kMapEntryMark),
-                           "option map_entry = true;", true);
+  std::string text = marked->DebugString();
+  for (std::size_t at = text.find(kMapEntryMark); at != std::string::npos;
+       at = text.find(kMapEntryMark, at)) {
+    text.replace(at, kMapEntryMark.size(), "option map_entry = true;");
+  }
+  return text;
 }
 
 std::string normalize_protobuf_file(const pb::FileDescriptor& file) {

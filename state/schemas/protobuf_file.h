@@ -4,7 +4,9 @@
 
 #include <google/protobuf/descriptor.h>
 
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 // Protobuf schemas in their two forms: the text of a .proto file, and a FileDescriptorProto in
@@ -15,6 +17,9 @@ namespace weir::state {
 // Adds a file in either form to `pool`, after the files that it imports. Errors: kInvalidArgument.
 Result<const google::protobuf::FileDescriptor*> load_protobuf_file(
     google::protobuf::DescriptorPool& pool, const std::string& text, SchemaSources references);
+
+// Standard Base64 as libprotobuf reads it: white space is ignored, and padding is optional.
+std::optional<std::string> from_protobuf_base64(std::string_view text);
 
 bool is_serialized_protobuf_file(std::string_view text);
 std::string serialize_protobuf_file(const google::protobuf::FileDescriptor& file);

@@ -66,7 +66,7 @@ class ProtobufFormat final : public ParsedSchema {
 
   std::string record_name(MessageIndexes indexes) const override {
     const pb::Descriptor* const message = message_at(*file_, indexes);
-    return message == nullptr ? std::string() : message->full_name();
+    return message == nullptr ? std::string() : std::string(message->full_name());
   }
 
   Result<std::vector<std::int32_t>> find_message(std::string_view name) const override {

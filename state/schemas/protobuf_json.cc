@@ -56,7 +56,7 @@ ProtobufJsonForm protobuf_json_form(const pb::Descriptor& type) {
 }
 
 std::string protobuf_member_name(const pb::FieldDescriptor& field) {
-  return field.is_extension() ? fmt::format("[{}]", field.full_name()) : field.name();
+  return field.is_extension() ? fmt::format("[{}]", field.full_name()) : std::string(field.name());
 }
 
 std::vector<const pb::FieldDescriptor*> protobuf_fields_of(const pb::Descriptor& type) {

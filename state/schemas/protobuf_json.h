@@ -48,6 +48,10 @@ Result<std::unique_ptr<google::protobuf::Message>> new_any_content(
 // JSON cannot hold. Errors: kInvalidArgument.
 Status print_protobuf_json(const google::protobuf::Message& message, std::string& out,
                            std::vector<std::string>& omitted);
+// The same in the form of the converter of libprotobuf 3.21, which later versions have changed.
+// It differs for numbers that a proto2 enum lacks, defaults that are not finite or are escaped
+// bytes, and an unset NullValue or empty Value.
+Status print_legacy_protobuf_json(const google::protobuf::Message& message, std::string& out);
 // Appends the encoding of the JSON to `out`, which is unchanged after an error.
 // Requires: `message` is empty. Errors: kInvalidArgument.
 Status encode_protobuf_json(std::string_view json, google::protobuf::Message& message,

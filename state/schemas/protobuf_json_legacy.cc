@@ -1,5 +1,6 @@
 #include "state/schemas/protobuf_file.h"
 #include "state/schemas/protobuf_format.h"
+#include "state/schemas/protobuf_json.h"
 #include "state/schemas/writer_schemas.h"
 
 #include <weir/state/protobuf_serde.h>
@@ -23,7 +24,6 @@ LegacyProtobufDecoder::LegacyProtobufDecoder(SchemaRegistry& registry)
 LegacyProtobufDecoder::~LegacyProtobufDecoder() = default;
 
 Result<std::string> LegacyProtobufDecoder::key_to_json(ByteView bytes, HeadersView headers) {
-  namespace util = google::protobuf::util;
   WEIR_TRY_ASSIGN(const auto payload, impl_->schemas.read(bytes, headers));
   const std::shared_ptr<const WriterSchema>& schema = payload.entry->schema;
   const auto& file = state::protobuf_file_of(*schema->parsed);
@@ -33,8 +33,15 @@ Result<std::string> LegacyProtobufDecoder::key_to_json(ByteView bytes, HeadersVi
   }
   const std::unique_ptr<google::protobuf::Message> message(
       impl_->factory->GetPrototype(state::message_at(file, schema->message_indexes))->New());
-  // The converter does not merge a field that occurs twice, so the message is written again.
   WEIR_TRY(read_protobuf(payload.bytes, *message));
+  std::string json;
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  if (const Status printed = state::print_legacy_protobuf_json(*message, json); !printed.ok()) {
+    return Error(Errc::kCorrupt, printed.error().message());
+  }
+#else
+  namespace util = google::protobuf::util;
+  // The converter does not merge a field that occurs twice, so the message is written again.
   std::string merged;
   try {
     write_protobuf(*message, merged);
@@ -47,12 +54,12 @@ Result<std::string> LegacyProtobufDecoder::key_to_json(ByteView bytes, HeadersVi
   util::JsonPrintOptions options;
   options.always_print_primitive_fields = true;
   options.preserve_proto_field_names = true;
-  std::string json;
   const auto converted = util::BinaryToJsonString(
       types.get(), prefix + "/" + message->GetTypeName(), merged, &json, options);
   if (!converted.ok()) {
     return Error(Errc::kCorrupt, std::string(converted.message()));
   }
+#endif
   return json;
 }
 

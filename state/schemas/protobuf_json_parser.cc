@@ -1,14 +1,15 @@
 #include "state/avro/json_tree.h"
 #include "state/avro/logical_text.h"
+#include "state/schemas/protobuf_file.h"
 #include "state/schemas/protobuf_json.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/state/protobuf_serde.h>
 
 #include <fmt/format.h>
-#include <google/protobuf/stubs/strutil.h>
 #include <google/protobuf/util/field_mask_util.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -83,7 +84,11 @@ std::optional<int> enum_number_in(const JsonTree& json, const pb::FieldDescripto
     return named->number();
   }
   const std::optional<int> number = integer_in<int>(json);
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  const bool is_open = !type.is_closed();
+#else
   const bool is_open = type.file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO3;
+#endif
   return number && (is_open || type.FindValueByNumber(*number) != nullptr) ? number : std::nullopt;
 }
 
@@ -94,10 +99,12 @@ std::optional<std::string> string_in(const JsonTree& json, const pb::FieldDescri
   if (field.type() == pb::FieldDescriptor::TYPE_STRING) {
     return json.text;
   }
-  std::string bytes;
-  return pb::Base64Unescape(json.text, &bytes) || pb::WebSafeBase64Unescape(json.text, &bytes)
-             ? std::optional(std::move(bytes))
-             : std::nullopt;
+  std::string base64 = json.text;
+  if (base64.find_first_of("+/") == std::string::npos) {  // it may be URL-safe
+    std::ranges::replace(base64, '-', '+');
+    std::ranges::replace(base64, '_', '/');
+  }
+  return from_protobuf_base64(base64);
 }
 
 std::optional<weir::internal::Iso8601Time> duration_in(std::string_view text) {
@@ -115,13 +122,17 @@ std::optional<weir::internal::Iso8601Time> duration_in(std::string_view text) {
 }
 
 // Sets a singular field, or adds to a repeated one.
+template <class Value>
+using FieldSetter = void (pb::Reflection::*)(pb::Message*, const pb::FieldDescriptor*, Value) const;
+
 Status store_scalar(const JsonTree& json, pb::Message& message, const pb::FieldDescriptor& field) {
   using Reflection = pb::Reflection;
-  const auto store = [&](auto value, auto set, auto add) -> Status {
+  const auto store = [&]<class Value>(std::optional<Value> value, FieldSetter<Value> set,
+                                      FieldSetter<Value> add) -> Status {
     if (!value) {
       return unfit_value(json, field.enum_type() != nullptr
-                                   ? "the enum " + field.enum_type()->full_name()
-                                   : field.type_name());
+                                   ? fmt::format("the enum {}", field.enum_type()->full_name())
+                                   : std::string(field.type_name()));
     }
     (message.GetReflection()->*(field.is_repeated() ? add : set))(&message, &field,
                                                                   *std::move(value));
@@ -208,7 +219,7 @@ class ProtobufParser {
 
   Status parse_members(const JsonTree& json, pb::Message& message, const JsonTree* ignored) {
     if (json.kind != JsonTree::Kind::kObject) {
-      return unfit_value(json, "the message " + message.GetTypeName());
+      return unfit_value(json, fmt::format("the message {}", message.GetTypeName()));
     }
     std::set<const pb::FieldDescriptor*> given;
     for (const JsonTree& member : json.children) {

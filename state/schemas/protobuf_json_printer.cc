@@ -1,18 +1,21 @@
 #include "state/schemas/protobuf_json.h"
 
+#include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 #include <weir/state/protobuf_serde.h>
 
 #include <fmt/format.h>
-#include <google/protobuf/stubs/strutil.h>
 #include <google/protobuf/util/field_mask_util.h>
 #include <google/protobuf/util/time_util.h>
 
 #include <algorithm>
 #include <bit>
+#include <charconv>
 #include <cmath>
+#include <limits>
 #include <map>
 #include <tuple>
+#include <type_traits>
 
 // An export stores the JSON of a key as text and finds the row by it. So the order of members, the
 // escapes and the digits are those of libprotobuf's converter, which earlier releases used.
@@ -65,6 +68,21 @@ void append_protobuf_string(std::string_view text, std::string& out) {
   out += '"';
 }
 
+// With 6 or 15 digits if they identify the number, and otherwise with 9 or 17.
+template <class Real>
+std::string protobuf_real_text(Real number) {
+  std::string text =
+      fmt::format("{:.{}g}", static_cast<double>(number), std::numeric_limits<Real>::digits10);
+  Real parsed = 0;
+  std::from_chars(text.data(), text.data() + text.size(), parsed);
+  if (parsed != number ||
+      (std::is_same_v<Real, float> && std::fpclassify(number) == FP_SUBNORMAL)) {
+    text = fmt::format("{:.{}g}", static_cast<double>(number),
+                       std::numeric_limits<Real>::max_digits10);
+  }
+  return text;
+}
+
 bool is_printed_as_object(const pb::Message& message) {
   using enum ProtobufJsonForm;
   const pb::Descriptor& type = *message.GetDescriptor();
@@ -86,6 +104,25 @@ int member_rank(const pb::Message& message, const pb::FieldDescriptor& field) {
   return follows ? field.number() : 0;
 }
 
+enum class JsonDialect : std::uint8_t { kCurrent, kLegacy };
+
+bool has_member(const pb::Message& message, const pb::FieldDescriptor& field, JsonDialect dialect) {
+  if (dialect == JsonDialect::kLegacy) {
+    if (field.is_extension()) {
+      return false;
+    }
+    if (field.type() == pb::FieldDescriptor::TYPE_GROUP) {
+      return field.containing_oneof() == nullptr;
+    }
+    if (field.message_type() == nullptr && field.containing_oneof() == nullptr) {
+      return true;
+    }
+  }
+  const pb::Reflection& reflection = *message.GetReflection();
+  return field.is_repeated() ? !field.is_extension() || reflection.FieldSize(message, &field) > 0
+                             : !field.has_presence() || reflection.HasField(message, &field);
+}
+
 // One value of a field.
 struct FieldValue {
   const pb::Message& message;
@@ -102,8 +139,8 @@ struct FieldValue {
 
 class ProtobufPrinter {
  public:
-  ProtobufPrinter(std::string& out, std::vector<std::string>& omitted)
-      : out_(out), omitted_(omitted) {}
+  ProtobufPrinter(std::string& out, std::vector<std::string>& omitted, JsonDialect dialect)
+      : out_(out), omitted_(omitted), dialect_(dialect) {}
 
   Status print_message(const pb::Message& message) {
     if (++depth_ > kProtobufDepthMax + 1) {
@@ -159,12 +196,9 @@ class ProtobufPrinter {
 
   // Also closes the object.
   Status print_members(const pb::Message& message) {
-    const Reflection& reflection = *message.GetReflection();
     std::vector<const pb::FieldDescriptor*> fields = protobuf_fields_of(*message.GetDescriptor());
     std::erase_if(fields, [&](const pb::FieldDescriptor* field) {
-      return field->is_repeated()
-                 ? field->is_extension() && reflection.FieldSize(message, field) == 0
-                 : field->has_presence() && !reflection.HasField(message, field);
+      return !has_member(message, *field, dialect_);
     });
     const auto rank = [&](const pb::FieldDescriptor* field) {
       return member_rank(message, *field);
@@ -185,6 +219,9 @@ class ProtobufPrinter {
   }
 
   Status print_field(const pb::Message& message, const pb::FieldDescriptor& field) {
+    if (dialect_ == JsonDialect::kLegacy && field.type() == pb::FieldDescriptor::TYPE_GROUP) {
+      return put(field.is_repeated() ? "[]" : "null");
+    }
     if (field.is_map()) {
       return print_map(message, field);
     }
@@ -273,11 +310,9 @@ class ProtobufPrinter {
       case pb::FieldDescriptor::CPPTYPE_BOOL:
         return put(integer_of(value).bits != 0 ? "true" : "false");
       case pb::FieldDescriptor::CPPTYPE_FLOAT:
-        return print_real(value.get(&Reflection::GetFloat, &Reflection::GetRepeatedFloat),
-                          pb::SimpleFtoa);
+        return print_real(value.get(&Reflection::GetFloat, &Reflection::GetRepeatedFloat));
       case pb::FieldDescriptor::CPPTYPE_DOUBLE:
-        return print_real(value.get(&Reflection::GetDouble, &Reflection::GetRepeatedDouble),
-                          pb::SimpleDtoa);
+        return print_real(value.get(&Reflection::GetDouble, &Reflection::GetRepeatedDouble));
       case pb::FieldDescriptor::CPPTYPE_ENUM:
         return print_enum(value);
       case pb::FieldDescriptor::CPPTYPE_STRING:
@@ -292,11 +327,11 @@ class ProtobufPrinter {
   }
 
   template <class Real>
-  Status print_real(Real number, std::string (*to_text)(Real)) {
+  Status print_real(Real number) {
     if (std::isinf(number)) {
       return put(number > 0 ? R"("Infinity")" : R"("-Infinity")");
     }
-    return put(std::isnan(number) ? R"("NaN")" : to_text(number));
+    return put(std::isnan(number) ? R"("NaN")" : protobuf_real_text(number));
   }
 
   Status print_enum(const FieldValue& value) {
@@ -313,9 +348,7 @@ class ProtobufPrinter {
     if (value.field.type() == pb::FieldDescriptor::TYPE_STRING) {
       return print_text(text);
     }
-    std::string base64;
-    pb::Base64Escape(text, &base64);
-    return print_text(base64);
+    return print_text(internal::to_base64(text));
   }
 
   Status print_text(std::string_view text) {
@@ -349,6 +382,9 @@ class ProtobufPrinter {
     WEIR_TRY(weir::internal::read_protobuf(bytes, *content));
     out_ += R"({"@type":)";
     WEIR_TRY(print_text(url));
+    if (dialect_ == JsonDialect::kLegacy && bytes.empty()) {
+      return put("}");
+    }
     if (protobuf_json_form(*content->GetDescriptor()) == ProtobufJsonForm::kObject) {
       note_unknown_fields(*content);
       return print_members(*content);
@@ -389,6 +425,7 @@ class ProtobufPrinter {
 
   std::string& out_;
   std::vector<std::string>& omitted_;
+  JsonDialect dialect_;
   int depth_ = 0;
 };
 
@@ -396,7 +433,12 @@ class ProtobufPrinter {
 
 Status print_protobuf_json(const pb::Message& message, std::string& out,
                            std::vector<std::string>& omitted) {
-  return ProtobufPrinter(out, omitted).print_message(message);
+  return ProtobufPrinter(out, omitted, JsonDialect::kCurrent).print_message(message);
+}
+
+Status print_legacy_protobuf_json(const pb::Message& message, std::string& out) {
+  std::vector<std::string> omitted;
+  return ProtobufPrinter(out, omitted, JsonDialect::kLegacy).print_message(message);
 }
 
 }  // namespace weir::state

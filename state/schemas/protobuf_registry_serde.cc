@@ -26,14 +26,15 @@ Result<SchemaDefinition> define_protobuf_file(const state::TopicSubjects& subjec
   SchemaDefinition definition{SchemaFormat::kProtobuf, state::serialize_protobuf_file(file), {}};
   for (int i = 0; i < file.dependency_count(); ++i) {
     const pb::FileDescriptor& imported = *file.dependency(i);
-    if (state::is_known_protobuf_import(imported.name())) {
+    const std::string path(imported.name());
+    if (state::is_known_protobuf_import(path)) {
       continue;
     }
-    if (!enrolled.contains(imported.name())) {
+    if (!enrolled.contains(path)) {
       WEIR_TRY_ASSIGN(const auto inner, define_protobuf_file(subjects, imported, enrolled));
-      WEIR_TRY_ASSIGN(enrolled[imported.name()], subjects.enroll_reference(imported.name(), inner));
+      WEIR_TRY_ASSIGN(enrolled[path], subjects.enroll_reference(path, inner));
     }
-    definition.references.push_back(enrolled[imported.name()]);
+    definition.references.push_back(enrolled[path]);
   }
   return definition;
 }

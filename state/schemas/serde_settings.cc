@@ -21,8 +21,9 @@ Result<std::optional<std::size_t>> find_choice(const SettingMap& settings, const
   const std::string& value = setting->second;
   const auto* const found = std::ranges::find(choices, value.substr(value.rfind('.') + 1));
   if (found == choices.end()) {
-    return Error(Errc::kInvalidConfig, fmt::format("the setting {} is '{}'; use one of {}", name,
-                                                   value, fmt::join(choices, ", ")));
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("the setting {} is '{}'; use one of {}", name, value,
+                             fmt::join(choices.begin(), choices.end(), ", ")));
   }
   return std::optional(static_cast<std::size_t>(found - choices.begin()));
 }

@@ -1,0 +1,56 @@
+#include "state/schemas/protobuf_file.h"
+#include "state/schemas/protobuf_json.h"
+#include "tests/support/hex.h"
+
+#include <google/protobuf/dynamic_message.h>
+#include <gtest/gtest.h>
+
+// Results that must not depend on the version of libprotobuf. The expected ones are from 3.21.
+
+namespace weir::state::protobuf_versions_test {
+namespace {
+
+std::string legacy_json(const std::string& fields, const std::string& hex) {
+  google::protobuf::DescriptorPool pool;
+  const auto* file =
+      load_protobuf_file(pool, R"(syntax = "proto2"; message K {)" + fields + "}", {}).value();
+  google::protobuf::DynamicMessageFactory factory(&pool);
+  const std::unique_ptr<google::protobuf::Message> message(
+      factory.GetPrototype(file->message_type(0))->New());
+  EXPECT_TRUE(message->ParseFromString(testing::from_hex(hex)));
+  std::string json;
+  EXPECT_TRUE(print_legacy_protobuf_json(*message, json).ok());
+  return json;
+}
+
+TEST(ProtobufVersions, LegacyKeysHaveDefaultsAndEmptyGroups) {
+  EXPECT_EQ(legacy_json("optional int32 n = 1 [default = 7]; optional K k = 2;", ""), R"({"n":7})");
+  EXPECT_EQ(legacy_json("optional group G = 1 { optional int32 x = 2; }", "0b10010c"),
+            R"({"g":null})");
+  EXPECT_EQ(legacy_json("repeated group G = 1 { optional int32 x = 2; }", "0b10010c"),
+            R"({"g":[]})");
+}
+
+TEST(ProtobufVersions, NumbersKeepTheirDigits) {
+  EXPECT_EQ(legacy_json("repeated float f = 1;", "0dcdcccc3d 0dabaaaa3e 0d01000000"),
+            R"({"f":[0.1,0.333333343,1.40129846e-45]})");
+  EXPECT_EQ(legacy_json("repeated double d = 1;", "09555555555555d53f 090100000000000000"),
+            R"({"d":[0.33333333333333331,4.94065645841247e-324]})");
+}
+
+TEST(ProtobufVersions, Base64MayHaveSpacesAndLackPadding) {
+  for (const char* text : {"+/8=", "+/8", " +/\n8 = ", "+/9."}) {
+    EXPECT_EQ(from_protobuf_base64(text), "\xfb\xff") << text;
+  }
+  for (const char* text : {"-_8=", "+/8==", "YQ=", "Y", "=", "YQ==YQ=="}) {
+    EXPECT_FALSE(from_protobuf_base64(text).has_value()) << text;
+  }
+}
+
+TEST(ProtobufVersions, EditionsAreRefused) {
+  google::protobuf::DescriptorPool pool;
+  EXPECT_FALSE(load_protobuf_file(pool, R"(edition = "2023"; message K {})", {}).ok());
+}
+
+}  // namespace
+}  // namespace weir::state::protobuf_versions_test
