@@ -1,6 +1,16 @@
 # Every third-party package in one place. RocksDB is found last: its config puts modules for TBB, zstd
 # and lz4 on CMAKE_MODULE_PATH that change what later calls find.
 include(${CMAKE_CURRENT_LIST_DIR}/ImportLibrary.cmake)
+# CMake finds the packages of an active conda environment through PATH. One without RocksDB, such as base, was not made
+# for Weir, and its fmt or zstd must not be mixed with the system's libraries unless the user names it as a prefix.
+if(PROJECT_IS_TOP_LEVEL AND IS_DIRECTORY "$ENV{CONDA_PREFIX}")
+  string(REPLACE ":" ";" weir_named_prefixes "${CMAKE_PREFIX_PATH};$ENV{CMAKE_PREFIX_PATH}")
+  if(EXISTS "$ENV{CONDA_PREFIX}/include/rocksdb/db.h")
+    list(APPEND CMAKE_PREFIX_PATH "$ENV{CONDA_PREFIX}")
+  elseif(NOT "$ENV{CONDA_PREFIX}" IN_LIST weir_named_prefixes)
+    list(APPEND CMAKE_IGNORE_PREFIX_PATH "$ENV{CONDA_PREFIX}")
+  endif()
+endif()
 find_package(Threads REQUIRED)
 find_package(fmt 9 REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED)

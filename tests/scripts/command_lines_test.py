@@ -10,6 +10,9 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPTS = ROOT / "scripts"
 
 NOTE_CALL = '#!/bin/sh\necho "$(basename "$0") $*" >>"$CALLS"\n'
+DEMO_HEADERS = ["boost/version.hpp", "tbb/version.h", "rocksdb/db.h", "google/protobuf/message.h", "fmt/format.h",
+                "zstd.h", "lz4.h", "snappy.h", "zlib.h", "nlohmann/json.hpp", "simdjson.h", "xxhash.h", "lzma.h",
+                "bzlib.h"]
 
 
 def run(command, env=None):
@@ -48,8 +51,9 @@ class Setup(unittest.TestCase):
         (self.folder / "installed").write_text(lines, encoding="utf-8")
         self.tool("dpkg-query", f"#!/bin/sh\ncat {self.folder}/installed\nexit 1\n")
 
-    def setup(self, *arguments):
-        env = {"PATH": str(self.bin), "CALLS": str(self.calls), "WEIR_OS_RELEASE": str(self.os_release)}
+    def setup(self, *arguments, **variables):
+        env = {"PATH": str(self.bin), "CALLS": str(self.calls), "WEIR_OS_RELEASE": str(self.os_release),
+               "WEIR_LOCAL_PREFIX": str(self.folder / "local"), **variables}
         return run([self.bin / "bash", SCRIPTS / "setup", *arguments], env)
 
     def called(self):
@@ -140,17 +144,91 @@ class Setup(unittest.TestCase):
         self.assertEqual((result.returncode, self.called()), (0, []))
         self.assertIn("librocksdb-dev", result.stderr)
 
+    def prefix(self, headers):
+        for header in headers:
+            path = self.folder / "a prefix" / "include" / header
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.touch()
+        for program in ["g++", "cmake", "ninja", "pkg-config", "python3", "protoc"]:
+            self.tool(program, "#!/bin/sh\n")
+        return str(self.folder / "a prefix")
+
+    def have_all_but(self, *absent):
+        self.have([package for package in self.all_packages() if package not in absent])
+
+    def offer_clang(self):
+        self.tool("apt-cache", "#!/bin/sh\necho Package: clang-19\n")
+
+    def test_accepts_dependencies_in_another_prefix(self):
+        prefix = self.prefix(DEMO_HEADERS)
+        self.offer_clang()
+        for change in [lambda: None, lambda: self.have(["libboost1.74-dev"]), lambda: self.be_user(1000),
+                       lambda: self.tool("sudo", NOTE_CALL)]:
+            change()
+            for variables in [{"CONDA_PREFIX": prefix}, {"CMAKE_PREFIX_PATH": f"/nonesuch:{prefix}"},
+                              {"WEIR_LOCAL_PREFIX": prefix}]:
+                result = self.setup("--demo", **variables)
+                self.assertEqual((result.returncode, result.stderr, self.called()), (0, "", []), variables)
+
+    def test_a_prefix_can_add_to_the_installed_packages(self):
+        self.have_all_but("libfmt-dev", "valgrind", "mold")
+        self.setup("--bench", CMAKE_PREFIX_PATH=self.prefix(["fmt/format.h"]))
+        self.assertTrue(self.called()[-1].endswith("recommends valgrind"), self.called())
+
+    def test_ignores_an_unrelated_conda_environment(self):
+        self.have_all_but("libfmt-dev", "python3-yaml")
+        self.setup(CONDA_PREFIX=self.prefix(["fmt/format.h"]))
+        self.assertTrue(self.called()[-1].endswith("recommends libfmt-dev python3-yaml"), self.called())
+
+    def test_names_apt_and_conda_if_it_cannot_complete_a_prefix(self):
+        self.have([])
+        self.be_user(1000)
+        result = self.setup("--demo", CONDA_PREFIX=self.prefix(DEMO_HEADERS[1:]))
+        self.assertEqual((result.returncode, self.called()), (1, []))
+        self.assertRegex(result.stderr, r"(?s)apt-get install .*libboost.*environment\.yml")
+
+    def test_installs_clang_only_where_apt_has_it(self):
+        self.have([])
+        self.assertEqual(self.setup("--demo").returncode, 0)
+        self.assertNotIn("clang-19", self.called()[-1])
+        self.offer_clang()
+        for arguments in [["--demo"], [], ["--check"]]:
+            self.setup(*arguments)
+            self.assertEqual(self.called()[-1].split().count("clang-19"), 1)
+
+    def test_only_the_checks_require_clang(self):
+        self.offer_clang()
+        for absent in [["clang-19"], ["clang-19", "cmake"]]:
+            self.have_all_but(*absent)
+            self.tool("apt-get", NOTE_CALL + 'case "$*" in *clang-19*) exit 100; esac\n')
+            self.assertEqual(self.setup().returncode, 0)
+            self.assertTrue(self.called()[-1].endswith(f"recommends {absent[-1]}"), self.called())
+            self.assertEqual(self.setup("--check").returncode, 1)
+
+    def test_needs_no_root_for_optional_packages(self):
+        self.have_all_but("clang-19", "mold", "ccache")
+        self.offer_clang()
+        self.be_user(1000)
+        self.assertEqual((self.setup().returncode, self.called()), (0, []))
+
+    def test_asks_for_no_password_for_clang_alone(self):
+        self.have_all_but("clang-19")
+        self.offer_clang()
+        self.be_user(1000)
+        self.tool("sudo", NOTE_CALL + "exit 1\n")
+        self.assertEqual((self.setup().returncode, self.called()), (0, ["sudo -n true"]))
+
 
 class Arguments(unittest.TestCase):
     def test_every_script_has_help(self):
         # The arguments of scripts/bench are those of its program, --help too.
-        for script in ["setup", "demo", "test", "check", "debian13"]:
+        for script in ["setup", "demo", "test", "check", "debian13", "conda"]:
             result = run([SCRIPTS / script, "--help"])
             self.assertEqual(result.returncode, 0, script)
             self.assertIn(f"scripts/{script}", result.stdout)
 
     def test_unknown_options_are_usage_errors(self):
-        for script in ["setup", "demo", "test", "check", "debian13", "lint.py", "../.ci/run"]:
+        for script in ["setup", "demo", "test", "check", "debian13", "conda", "lint.py", "../.ci/run"]:
             result = run([SCRIPTS / script, "--nonesuch"])
             self.assertEqual((result.returncode, result.stdout), (2, ""), script)
             self.assertIn("--nonesuch", result.stderr)
