@@ -145,7 +145,7 @@ Result<const pb::FileDescriptor*> build_with_imports(pb::DescriptorPool& pool,
 }
 
 std::string file_proto_base64(const pb::FileDescriptorProto& file) {
-  return internal::to_base64(file.SerializeAsString());
+  return weir::internal::to_base64(file.SerializeAsString());
 }
 
 std::string default_json_name(std::string_view name) {
@@ -232,7 +232,7 @@ std::optional<std::string> from_protobuf_base64(std::string_view text) {
   // Only the URL-safe form ignores the unused bits of the last digit.
   std::ranges::replace(digits, '+', '-');
   std::ranges::replace(digits, '/', '_');
-  return internal::from_base64(digits, internal::Base64Form::kUrlSafe);
+  return weir::internal::from_base64(digits, weir::internal::Base64Form::kUrlSafe);
 }
 
 bool is_serialized_protobuf_file(std::string_view text) {

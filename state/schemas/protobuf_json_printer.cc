@@ -348,7 +348,7 @@ class ProtobufPrinter {
     if (value.field.type() == pb::FieldDescriptor::TYPE_STRING) {
       return print_text(text);
     }
-    return print_text(internal::to_base64(text));
+    return print_text(weir::internal::to_base64(text));
   }
 
   Status print_text(std::string_view text) {

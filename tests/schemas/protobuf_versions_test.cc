@@ -17,7 +17,7 @@ std::string legacy_json(const std::string& fields, const std::string& hex) {
   google::protobuf::DynamicMessageFactory factory(&pool);
   const std::unique_ptr<google::protobuf::Message> message(
       factory.GetPrototype(file->message_type(0))->New());
-  EXPECT_TRUE(message->ParseFromString(testing::from_hex(hex)));
+  EXPECT_TRUE(message->ParseFromString(weir::testing::from_hex(hex)));
   std::string json;
   EXPECT_TRUE(print_legacy_protobuf_json(*message, json).ok());
   return json;
