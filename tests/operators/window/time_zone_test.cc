@@ -1,3 +1,5 @@
+#include "operators/window/calendar.h"
+
 #include <weir/operators/internal/time_zone.h>
 #include <weir/operators/windows.h>
 #include <weir/runtime/file_system.h>
@@ -55,6 +57,48 @@ TEST(YearlyRule, CountsDaysWithAndWithoutTheLeapDay) {
   EXPECT_EQ(offset("<+0545>-5:45"), 20700);
   for (const char* malformed : {"", "CET", "CET-1CEST", "CET-1CEST,M13.1.0,M1.1.0", "<A-1"}) {
     EXPECT_FALSE(YearlyRule::parse(malformed).has_value()) << malformed;
+  }
+}
+
+// Dates and weekdays repeat after 400 years.
+constexpr std::int64_t kCycleSeconds = std::int64_t{146'097} * 86'400;
+
+TEST(YearlyRule, AppliesToEveryTimestamp) {
+  const YearlyRule rule = YearlyRule::parse("CET-1CEST,M3.5.0,M10.5.0/3").value_or(YearlyRule());
+  for (const int cycles : {-730'000, -6, -1, 0, 77, 730'000}) {
+    const std::int64_t change = 1711846800 + (cycles * kCycleSeconds);  // 2024-03-31T01:00Z
+    EXPECT_EQ(rule.offset_at(change - 1), 3600) << cycles;
+    EXPECT_EQ(rule.offset_at(change), 7200) << cycles;
+  }
+}
+
+TEST(Calendar, ContinuesAfterTheYear32767) {
+  struct Case {
+    CalendarUnit unit;
+    std::int64_t start;
+    std::int64_t days;
+  };
+  for (const auto& [unit, start, days] : {
+           Case{CalendarUnit::kWeek, 1708905600, 7},      // 2024-02-26
+           Case{CalendarUnit::kMonth, 1706745600, 29},    // 2024-02-01
+           Case{CalendarUnit::kQuarter, 1727740800, 92},  // 2024-10-01
+           Case{CalendarUnit::kYear, 1704067200, 366},
+       }) {
+    for (const int cycles : {0, 77, 730'000}) {
+      const Timestamp first = 1000 * (start + (cycles * kCycleSeconds));
+      const Timestamp end = first + (days * 86'400'000);
+      EXPECT_EQ(Calendar(unit, "UTC").period_of(first).end, end);
+      EXPECT_EQ(Calendar(unit, "UTC").period_of(end - 1).start, first);
+    }
+  }
+}
+
+TEST(TimeZone, KnowsFixedOffsetsOfUpToADay) {
+  EXPECT_EQ(TimeZone::load("Fixed/UTC+05:30:01").value_or(TimeZone()).offset_at(0), 19'801);
+  EXPECT_EQ(TimeZone::load("Fixed/UTC-24:00:00").value_or(TimeZone()).offset_at(0), -86'400);
+  for (const char* name :
+       {"Fixed/UTC+24:00:01", "Fixed/UTC+05:30", "Fixed/UTC+0x:00:00", "Fixed/"}) {
+    EXPECT_FALSE(TimeZone::load(name).has_value()) << name;
   }
 }
 
