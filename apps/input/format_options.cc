@@ -19,8 +19,9 @@ Status check_choice(std::string_view option, const std::string& value,
   if (value.empty() || std::ranges::count(choices, value) > 0) {
     return {};
   }
-  return Error(Errc::kInvalidArgument, fmt::format("{} takes one of {}, not '{}'", option,
-                                                   fmt::join(choices, ", "), escaped(value)));
+  return Error(Errc::kInvalidArgument,
+               fmt::format("{} takes one of {}, not '{}'", option,
+                           fmt::join(choices.begin(), choices.end(), ", "), escaped(value)));
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <set>
+#include <unistd.h>
 
 namespace weir::cli {
 namespace {

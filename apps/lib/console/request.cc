@@ -48,7 +48,8 @@ Result<std::string> Request::choice(const std::string& name,
   std::string given = text(name).value_or(std::string(*choices.begin()));
   if (std::ranges::find(choices, given) == choices.end()) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("{} must be one of: {}", name, fmt::join(choices, ", ")));
+                 fmt::format("{} must be one of: {}", name,
+                             fmt::join(choices.begin(), choices.end(), ", ")));
   }
   return given;
 }
@@ -86,7 +87,7 @@ Status Request::check_body_members(std::initializer_list<std::string_view> known
     if (member.key() != "execute" && std::ranges::find(known, member.key()) == known.end()) {
       return Error(Errc::kInvalidArgument,
                    fmt::format("the body has the unknown member \"{}\"; the known ones are: {}",
-                               member.key(), fmt::join(known, ", ")));
+                               member.key(), fmt::join(known.begin(), known.end(), ", ")));
     }
   }
   return {};

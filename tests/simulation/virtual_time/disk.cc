@@ -6,6 +6,7 @@
 #include "tests/simulation/virtual_time/replace.h"
 #include "tests/simulation/virtual_time/turn.h"
 
+#include <climits>
 #include <cstdarg>
 #include <cstdlib>
 #include <fcntl.h>
