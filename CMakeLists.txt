@@ -1,12 +1,18 @@
 cmake_minimum_required(VERSION 3.25)
-project(weir VERSION 0.5.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
+project(weir VERSION 0.6.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
-set(WEIR_TEST_PARTS "" CACHE STRING "Which tests are built (empty: all)")
+set(WEIR_TEST_PARTS "" CACHE STRING "Which tests are built: parts or tiers (empty: all)")
+# Each part belongs to one tier. The presets of the same names build them, and CI runs both.
+set(weir_local_tier runtime log server cluster state operators components streams_cases apps crash scripts released
+  readme)
+set(weir_release_tier backend compat simulation fuzz bench package)
 if(NOT WEIR_TEST_PARTS)
-  set(WEIR_TEST_PARTS runtime log server cluster state operators components streams_cases apps crash compat fuzz bench
-    scripts package released readme)
+  set(WEIR_TEST_PARTS local_tier release_tier)
 endif()
+foreach(tier local_tier release_tier)
+  string(REPLACE ${tier} "${weir_${tier}}" WEIR_TEST_PARTS "${WEIR_TEST_PARTS}")
+endforeach()
 set(WEIR_TEST_MENTIONS "" CACHE STRING "Only test files with a line that matches this (empty: all)")
 set(WEIR_TEST_OPTIONS "" CACHE STRING "Compiler options of the tests alone, after all others")
 set(WEIR_TEST_SHARDS 0 CACHE STRING
@@ -16,7 +22,7 @@ option(WEIR_BUILD_APPS "Build the weir tool and the programs" ${PROJECT_IS_TOP_L
 option(WEIR_BUILD_COMPONENTS "Require, build and install every library (always, with the programs or the tests)"
   ${PROJECT_IS_TOP_LEVEL})
 option(WEIR_BUILD_FUZZERS "Build the fuzzers of tests/fuzz (clang only; preset fuzz)" OFF)
-option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" ${PROJECT_IS_TOP_LEVEL})
+option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" ON)
 option(WEIR_DEMO_ONLY "Build only the program of scripts/demo, and require only its packages (preset demo)" OFF)
 option(WEIR_WERROR "Treat warnings as errors" OFF)
 
@@ -27,7 +33,7 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)  # the others: programs, examples, debug
 endif()
-if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
@@ -122,6 +128,7 @@ if(WEIR_BUILD_APPS)
 endif()
 if(WEIR_BUILD_TESTS)
   enable_testing()
+  include(Tests)
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${PROJECT_SOURCE_DIR}/tests/support/aws_environment.cmake)
   add_subdirectory(tests)
 endif()

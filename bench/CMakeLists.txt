@@ -31,11 +31,11 @@ weir_compile_fast(growth_bench)
 target_link_libraries(growth_bench PRIVATE weir::weir fmt::fmt weir_warnings)
 
 if(WEIR_BUILD_TESTS)
-  add_test(NAME bench COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_test.py $<TARGET_FILE:weir_bench>)
-  set_tests_properties(bench PROPERTIES LABELS rocksdb TIMEOUT 600 COST 1000)  # the longest one: it starts first
+  weir_add_test(NAME bench COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_test.py $<TARGET_FILE:weir_bench>)
+  set_tests_properties(bench PROPERTIES TIMEOUT 600 COST 1000)  # the longest one: it starts first
   if(TARGET weir_main)
-    add_test(NAME bench.files COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_files_test.py
-                                      ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-    set_tests_properties(bench.files PROPERTIES LABELS rocksdb TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: ")
+    weir_add_test(NAME bench.files COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_files_test.py
+                                           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+    set_tests_properties(bench.files PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: ")
   endif()
 endif()

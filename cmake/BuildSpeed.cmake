@@ -1,23 +1,43 @@
 # What makes the build short (docs/adr/0008).
 
-# Debian's own interpreter where there is one, since its packages (python3-kafka, for the tests) are invisible to
-# others.
-find_program(WEIR_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
+# The interpreter that has the tests' packages, such as python3-kafka: that beside the compiler, which in a conda
+# environment is the environment's, and otherwise Debian's own.
+cmake_path(GET CMAKE_CXX_COMPILER PARENT_PATH weir_compiler_dir)
+find_program(WEIR_PYTHON NAMES python3 PATHS ${weir_compiler_dir} /usr/bin NO_DEFAULT_PATH)
 find_program(WEIR_PYTHON NAMES python3 REQUIRED)
 # A project that fetches Weir does not edit it, so it gets the shortest full build.
 set(weir_group_files 0)
 if(NOT PROJECT_IS_TOP_LEVEL)
-  set(weir_group_files 32)
+  set(weir_group_files 64)
 endif()
 set(WEIR_GROUP_FILES ${weir_group_files} CACHE STRING "Maximum source files compiled together (0: each alone)")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/compile_groups.py)
+
+# The build type of the preset local (docs/adr/0056).
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL Local)
+  set(weir_is_local TRUE)
+  add_link_options(LINKER:--version-script=${PROJECT_SOURCE_DIR}/cmake/local_symbols.map)
+  install(CODE [[message(FATAL_ERROR "The preset local leaves most of Weir unoptimized, so it cannot be installed. "
+                                     "Use the preset release, as docs/guide/install.md describes.")]] ALL_COMPONENTS)
+endif()
 include(Optimization)
 
+# The other builds check format strings at compile time. From version 11 on, fmt defines this macro itself.
+if((weir_is_local OR NOT PROJECT_IS_TOP_LEVEL) AND fmt_VERSION VERSION_LESS 11)
+  add_compile_definitions(FMT_CONSTEVAL=)
+endif()
+
 if(PROJECT_IS_TOP_LEVEL)
+  # Otherwise ccache would miss every file that uses a precompiled header in a new clone.
+  add_compile_options("$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
   include(CheckLinkerFlag)
-  check_linker_flag(CXX -fuse-ld=mold WEIR_HAS_MOLD)
+  set(weir_mold_options -fuse-ld=mold)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+    list(APPEND weir_mold_options -fno-link-libatomic)  # mold 2.40 cannot parse the linker script that g++ adds
+  endif()
+  check_linker_flag(CXX "${weir_mold_options}" WEIR_HAS_MOLD)
   if(WEIR_HAS_MOLD)
-    add_link_options(-fuse-ld=mold)
+    add_link_options(${weir_mold_options})
   endif()
 endif()
 
@@ -43,8 +63,8 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR MATCHES "Ninja")
 endif()
 
 # The library sources that the program of scripts/demo does not need, and exceptions to that. WEIR_DEMO_ONLY omits them.
-# Other builds keep them in separate groups, and so find the demo's groups in ccache. If the demo fails to link, add the
-# file that defines the missing symbol to the exceptions.
+# The preset local keeps them in separate groups, and so finds the demo's groups in ccache. If the demo fails to link,
+# add the file that defines the missing symbol to the exceptions.
 set(weir_unused_by_demo
   "^log/(inspect|backup)/" "^log/client/embedded/(log_repair|bucket_takeover)" "^log/format/protocol/(frame|requests|backup_messages)"
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http|lane)/"
@@ -81,6 +101,35 @@ function(weir_compile_fast target)
   endif()
 endfunction()
 
+# weir_compile_program(TARGET): like weir_compile_fast, for a program that uses the DSL. These share the header of
+# weir::precompiled.
+function(weir_compile_program target)
+  weir_compile_in_groups(${target} BY_TEMPERATURE)
+  if(NOT WEIR_PRECOMPILE)
+    return()
+  endif()
+  if(NOT TARGET weir_program_header)
+    add_library(weir_program_header OBJECT ${PROJECT_SOURCE_DIR}/cmake/precompiled.cc)
+    target_link_libraries(weir_program_header PRIVATE weir::precompiled weir_warnings)
+  endif()
+  target_precompile_headers(${target} REUSE_FROM weir_program_header)
+endfunction()
+
+# weir_mix_in_optimized(TARGET UNIT...): what the hot units need in the build type Local, whose other units have -O0.
+function(weir_mix_in_optimized target)
+  # Both compilers refuse a header that was precompiled at -O0. For clang, it differs only in two predefined macros.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+    set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -Xclang -fno-validate-pch)
+  else()
+    set_property(SOURCE ${ARGN} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
+  endif()
+  # The linker keeps the first copy of each template, so every program gets these objects before all libraries.
+  foreach(unit IN LISTS ARGN)
+    string(REGEX MATCH "/[^/]+/[^/]+$" name ${unit})
+    target_link_options(${target} INTERFACE $<BUILD_INTERFACE:$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,${name}>>)
+  endforeach()
+endfunction()
+
 # weir_compile_in_groups(TARGET [BY_TEMPERATURE]): its .cc files together, as scripts/compile_groups.py puts them.
 # When a name that a file got since the last configuration clashes with one of its group, configure again.
 function(weir_compile_in_groups target)
@@ -94,11 +143,13 @@ function(weir_compile_in_groups target)
   foreach(source IN LISTS sources)
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} NORMALIZE)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set(temperature hot)
+    set(temperature all)
     set(is_unused FALSE)
     if(BY_TEMPERATURE IN_LIST ARGN AND weir_has_temperatures)
       weir_temperature_of(temperature ${source})
-      weir_is_unused_by_demo(is_unused ${source})
+      if(weir_is_local OR WEIR_DEMO_ONLY)
+        weir_is_unused_by_demo(is_unused ${source})
+      endif()
     endif()
     if(NOT is_unused)
       list(APPEND ${temperature}_sources ${source})
@@ -107,12 +158,15 @@ function(weir_compile_in_groups target)
     endif()
   endforeach()
   # The linker keeps the first copy of each template, so the most optimized objects come first.
-  foreach(temperature hot warm cold)
+  foreach(temperature all hot warm cold)
     foreach(part ${temperature} ${temperature}_rest)
       if(${part}_sources)
         weir_group_sources(groups ${target}/${part} ${${part}_sources})
         set_property(SOURCE ${groups} APPEND PROPERTY COMPILE_OPTIONS ${weir_${temperature}_options})
         list(APPEND others ${groups})
+        if(weir_is_local AND temperature STREQUAL hot)
+          weir_mix_in_optimized(${target} ${groups})
+        endif()
       endif()
     endforeach()
   endforeach()

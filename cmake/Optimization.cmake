@@ -1,7 +1,12 @@
-# How much each source file is optimized when files are compiled in groups (docs/adr/0008). With g++, -O1 takes about
-# 0.7 and -Og 0.6 of the time of -O2. A file that neither list matches gets -O1.
+# How much each source file is optimized when files are compiled in groups (docs/adr/0008).
+#
+#                              hot    warm   cold
+#   Release, RelWithDebInfo    -O2    -O1    -Og     With g++, -O1 takes about 0.7 and -Og 0.6 of the time of -O2.
+#   Local                      -O2    -O0    -O0     With clang, -O1 takes almost as long as -O2.
+#
+# A file that neither list matches is warm.
 
-# Runs for every record, batch or request, and keeps the level of the build type.
+# Runs for every record, batch or request.
 set(weir_hot_sources
   "^runtime/(base|lane)/"
   "^log/format/(record/|protocol/(wire|frame))"
@@ -27,6 +32,12 @@ set(weir_hot_sources
   "^apps/weir/(line_parser|named_fields|produce_command)"
   "^apps/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")
+if(weir_is_local)
+  # These are fast enough at -O1, but not at -O0.
+  list(APPEND weir_hot_sources
+    "/(host_owned|system_clock|rocksdb_store|topic_serde|partitioned_rows|read_only_store|store_reader|result_view)\\."
+    "^runtime/testing/memory_" "^tests/crash/support/.*ledger")
+endif()
 
 # Options, planning, administration, reports and messages. These patterns take precedence.
 set(weir_cold_sources
@@ -46,6 +57,9 @@ set(weir_cold_sources
   "^operators/app/(app\\.|application_state|frontier_check|internal_topic_manager|take_snapshot|.*_warnings)"
   "^state/(registry/|schemas/(.*_compatibility|json_schema_(bundle|containers|keywords|meta|pattern_syntax|resources|values)|protobuf_(file|imports)|registry_json))"
   "^state/avro/schema_(parser|text)")
+if(weir_is_local)
+  list(APPEND weir_cold_sources "^apps/nexmark/")  # only a benchmark needs it to be fast
+endif()
 
 # weir_matches_any(VARIABLE TEXT PATTERN...). One expression would not do, because CMake allows it only nine groups.
 function(weir_matches_any variable text)
@@ -62,7 +76,9 @@ endfunction()
 function(weir_temperature_of variable source)
   weir_matches_any(is_hot ${source} ${weir_hot_sources})
   weir_matches_any(is_cold ${source} ${weir_cold_sources})
-  if(is_cold)
+  if(weir_is_local AND is_cold)
+    set(${variable} warm PARENT_SCOPE)  # the same level, so they share groups
+  elseif(is_cold)
     set(${variable} cold PARENT_SCOPE)
   elseif(is_hot)
     set(${variable} hot PARENT_SCOPE)
@@ -71,8 +87,31 @@ function(weir_temperature_of variable source)
   endif()
 endfunction()
 
-# A parent project keeps its own flags. A debug build would only get more groups, each of which costs time.
-if(PROJECT_IS_TOP_LEVEL AND WEIR_GROUP_FILES AND CMAKE_BUILD_TYPE MATCHES "^(Release|RelWithDebInfo)$")
+# Weir chooses its own levels unless a parent project has chosen one. A debug build would only get more groups, each of
+# which costs time.
+string(TOUPPER "${CMAKE_BUILD_TYPE}" weir_build_type)
+set(weir_chooses_levels FALSE)
+if(NOT CMAKE_CONFIGURATION_TYPES AND weir_build_type MATCHES "^(RELEASE|RELWITHDEBINFO)?$")
+  set(weir_chooses_levels TRUE)
+endif()
+if(NOT PROJECT_IS_TOP_LEVEL)
+  include(ChosenOptimization)
+  weir_report_missing_build_type()
+  weir_has_explicit_level(weir_parent_has_level)
+  if(weir_parent_has_level)
+    set(weir_chooses_levels FALSE)
+  elseif(weir_chooses_levels)
+    add_compile_options(-O2)
+  endif()
+  if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+    add_compile_definitions(NDEBUG)
+  endif()
+endif()
+
+if(weir_is_local)
+  set(weir_has_temperatures TRUE)
+  set(weir_hot_options -O2)
+elseif(weir_chooses_levels AND WEIR_GROUP_FILES)
   set(weir_has_temperatures TRUE)
   # These levels can share the precompiled header with -O2; -O0 cannot. Below -O2, g++'s warning is often wrong.
   set(weir_warm_options -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)

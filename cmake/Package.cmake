@@ -1,11 +1,18 @@
 # What other projects use: lib/cmake/weir of the prefix for find_package(weir), and lib/pkgconfig.
 
-# weir::precompiled: weir::weir, and each target that links it precompiles <weir/weir.h>.
+# weir::precompiled: weir::weir, and each target that links it precompiles the headers of a typical program.
 add_library(weir_precompiled INTERFACE)
 add_library(weir::precompiled ALIAS weir_precompiled)
 set_target_properties(weir_precompiled PROPERTIES EXPORT_NAME precompiled)
 target_link_libraries(weir_precompiled INTERFACE weir::weir)
-target_precompile_headers(weir_precompiled INTERFACE "$<$<COMPILE_LANGUAGE:CXX>:<weir/weir.h$<ANGLE-R>>")
+set(weir_precompiled_headers weir/weir.h weir/state/json_serde.h)
+if(TARGET weir_main)
+  list(APPEND weir_precompiled_headers weir/main.h)
+  target_include_directories(weir_precompiled INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/apps/lib/main/include>)
+endif()
+foreach(header IN LISTS weir_precompiled_headers)
+  target_precompile_headers(weir_precompiled INTERFACE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
+endforeach()
 install(TARGETS weir_precompiled EXPORT weirTargets)
 
 # A parent project needs this rule to export a library that links Weir, even if Weir is not installed.
@@ -46,7 +53,8 @@ configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
 # Every release builds the programs of all earlier ones (tests/released).
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/weirConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/weirConfig.cmake ${PROJECT_BINARY_DIR}/weirConfigVersion.cmake
-        ${PROJECT_SOURCE_DIR}/cmake/ImportLibrary.cmake DESTINATION ${weir_package_dir})
+        ${PROJECT_SOURCE_DIR}/cmake/ImportLibrary.cmake ${PROJECT_SOURCE_DIR}/cmake/ChosenOptimization.cmake
+        DESTINATION ${weir_package_dir})
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/apps/lib/console/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/weir
         COMPONENT programs)

@@ -2,6 +2,16 @@
 
 // What nearly every file includes, compiled once for all targets (WEIR_PRECOMPILE). Files include
 // what they use all the same: the preset clang builds without it.
+#include <weir/runtime/backend.h>
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/clock.h>
+#include <weir/runtime/executor.h>
+#include <weir/runtime/file_system.h>
+#include <weir/runtime/logger.h>
+#include <weir/runtime/metrics.h>
+#include <weir/runtime/result.h>
+#include <weir/runtime/thread_annotations.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,6 +28,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <span>
 #include <string>

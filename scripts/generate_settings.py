@@ -78,7 +78,7 @@ def page(weir: str) -> str:
 
 def main() -> int:
     parser = argument_parser(__doc__)
-    parser.add_argument("weir", nargs="?", default=str(ROOT / "build/bin/weir"), help="default: build/bin/weir")
+    parser.add_argument("weir", nargs="?", default=str(ROOT / "build-local/bin/weir"), help="default: %(default)s")
     arguments = parser.parse_args()
     return write_or_check(PAGE, page(arguments.weir), check=arguments.check)
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Summarizes the last ctest run in a build directory: the slowest, skipped and failed tests, and the totals.
+"""Summarizes the last ctest run: the time by label, the slowest, skipped and failed tests, and the totals.
 
     test_report.py BUILD_DIRECTORY
 
 A shard of a test program is one test for ctest. Here each of its cases counts. The exit code is 1 if a test failed.
 """
+import collections
 import pathlib
 import re
 import sys
@@ -17,6 +18,8 @@ TEST = re.compile(r"^\d+/\d+ Test: (\S+)\n(.*?)^<end of output>\nTest time = +([
 CASE = re.compile(r"^\[ +(OK|SKIPPED|FAILED) +\] ([^\s,]+).* \((\d+) ms\)$", re.MULTILINE)
 SHARD = re.compile(r"_tests\.\d+$")
 SHARD_END = re.compile(r"^\[=+\] \d+ tests? from .* ran\.", re.MULTILINE)
+# tests/support/timed prints it last, with the locale's decimal separator.
+CPU_TIME = re.compile(r"CPU time: ([\d.,]+) s user, ([\d.,]+) s system\s*\Z")
 
 
 class Outcome(NamedTuple):
@@ -50,6 +53,20 @@ def outcomes_of(log: str, junit: str) -> list[Outcome]:
     return outcomes
 
 
+def times_by_label(log: str) -> str:
+    """A test's label is the first part of its name. A test that timed out has no CPU time."""
+    cpu: dict[str, float] = collections.defaultdict(float)
+    elapsed: dict[str, float] = collections.defaultdict(float)
+    for name, output, seconds in TEST.findall(log):
+        label = name.partition(".")[0]
+        times = CPU_TIME.search(output)
+        cpu[label] += sum(float(part.replace(",", ".")) for part in times.groups()) if times else 0.0
+        elapsed[label] += float(seconds)
+    rows = sorted(((cpu[label], elapsed[label], label) for label in cpu), reverse=True)
+    rows.append((sum(cpu.values()), sum(elapsed.values()), "all"))
+    return "\n".join(["  CPU time     Elapsed  Label", *("{:8.1f} s  {:8.1f} s  {}".format(*row) for row in rows)])
+
+
 def report(outcomes: list[Outcome]) -> str:
     slowest = sorted(outcomes, key=lambda outcome: outcome.seconds, reverse=True)[:SLOWEST_SHOWN]
     lines = ["The slowest tests:", *(f"{outcome.seconds:8.1f} s  {outcome.name}" for outcome in slowest)]
@@ -67,6 +84,7 @@ def main() -> None:
     log, junit = (path.read_text(encoding="utf-8", errors="replace")
                   for path in (testing / "Temporary/LastTest.log", testing / "results.xml"))
     outcomes = outcomes_of(log, junit)
+    print(times_by_label(log))
     print(report(outcomes))
     sys.exit(any(outcome.status == "FAILED" for outcome in outcomes))
 

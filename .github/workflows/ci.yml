@@ -5,12 +5,14 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: "17 2 * * 0"  # weekly, with --full
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -23,7 +25,7 @@ jobs:
           - {name: default, command: .ci/run}
           - {name: tsan, command: .ci/run tsan}
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 180 }}
     container:
       image: debian:12
       # Tests kill process trees, so something must reap orphans. Chromium needs more than 64 MiB of shared memory.
@@ -48,4 +50,4 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ matrix.name }}-${{ github.sha }}
           restore-keys: ccache-${{ matrix.name }}-
-      - run: ${{ matrix.command }}
+      - run: ${{ matrix.command }} ${{ github.event_name == 'schedule' && '--full' || '' }}

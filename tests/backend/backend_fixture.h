@@ -10,7 +10,7 @@
 
 // One suite for every backend; "server" is the embedded log through librdkafka. Kafka takes part if
 // WEIR_TEST_KAFKA has the address of a broker, which tests/compat/backend_test.py arranges. A Weir
-// cluster does if WEIR_TEST_CLUSTER has its addresses (tests/apps/cluster_contract_test.py).
+// cluster does if WEIR_TEST_CLUSTER has its addresses (cluster_contract_test.py).
 
 namespace weir::backend_test {
 

@@ -1,9 +1,9 @@
 # Tests against Apache Kafka's own tools and brokers. Skipped, with the reason, where there is no JRE or where
 # scripts/compat_jars has not fetched Kafka's jars.
 function(weir_compat_test name unittest_name)
-  add_test(NAME compat.${name} COMMAND ${WEIR_PYTHON} -B -m unittest -v ${unittest_name}
-           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(compat.${name} PROPERTIES LABELS compat TIMEOUT 900
+  weir_add_test(NAME compat.${name} COMMAND ${WEIR_PYTHON} -B -m unittest -v ${unittest_name}
+                WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(compat.${name} PROPERTIES TIMEOUT 900
     SKIP_REGULAR_EXPRESSION "SKIPPED: "
     ENVIRONMENT "WEIR_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endfunction()
@@ -24,7 +24,7 @@ list(TRANSFORM modules REPLACE "_test\\.py$" "")
 foreach(name IN LISTS modules)
   weir_compat_test(${name} ${name}_test)
 endforeach()
-set_tests_properties(compat.rolling_upgrade PROPERTIES TIMEOUT 3600)  # it builds three releases
+set_tests_properties(compat.rolling_upgrade PROPERTIES TIMEOUT 4800)  # it builds four releases
 
 # The programs that these tests run, one per file.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)

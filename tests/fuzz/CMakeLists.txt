@@ -34,8 +34,8 @@ foreach(source IN LISTS fuzzers)
     if(IS_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/data/fuzz/${name})
       list(APPEND seeds tests/data/fuzz/${name})
     endif()
-    add_test(NAME fuzz.${name} COMMAND ${name}_replay ${rounds} ${seeds}
-             WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    weir_add_test(NAME fuzz.${name} COMMAND $<TARGET_FILE:${name}_replay> ${rounds} ${seeds}
+                  WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     list(APPEND programs ${name}_replay)
   endif()
   foreach(program IN LISTS programs)

@@ -1,6 +1,13 @@
-if(NOT weir_test_prefix)
+# These tests build other projects on an installation. Those lack the flags of an instrumented build.
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize|--coverage")
   return()
 endif()
+
+set(weir_test_prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
+weir_add_test(NAME install.clean COMMAND ${CMAKE_COMMAND} -E rm -rf ${weir_test_prefix})
+weir_add_test(NAME install.prefix COMMAND ${CMAKE_COMMAND} --install ${PROJECT_BINARY_DIR} --prefix ${weir_test_prefix})
+set_tests_properties(install.clean install.prefix PROPERTIES FIXTURES_SETUP installed)
+set_tests_properties(install.prefix PROPERTIES DEPENDS install.clean)
 
 set(tests FindPackage AddSubdirectory)
 if(WEIR_BUILD_APPS)
@@ -14,8 +21,19 @@ set(environment WEIR_BUILD_DIR=${PROJECT_BINARY_DIR} WEIR_PREFIX=${weir_test_pre
                 CMAKE_GENERATOR=${CMAKE_GENERATOR} CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
                 WEIR_BUILD_TYPE=$<CONFIG> PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/readme)
 foreach(test IN LISTS tests)
-  add_test(NAME package.${test} COMMAND ${WEIR_PYTHON} -B -m unittest package_test.${test}
-           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  weir_add_test(NAME package.${test} COMMAND ${WEIR_PYTHON} -B -m unittest package_test.${test}
+                WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(package.${test} PROPERTIES
     FIXTURES_REQUIRED installed TIMEOUT 3600 COST 800 ENVIRONMENT "${environment}")
 endforeach()
+
+if(WEIR_BUILD_APPS)
+  weir_add_test(NAME released.programs COMMAND ${CMAKE_CTEST_COMMAND}
+    --build-and-test ${PROJECT_SOURCE_DIR}/tests/package/released_programs ${CMAKE_CURRENT_BINARY_DIR}/programs
+    --build-generator ${CMAKE_GENERATOR} --build-noclean
+    --build-options -DRELEASES_DIR=${PROJECT_SOURCE_DIR}/tests/released -DCMAKE_PREFIX_PATH=${weir_test_prefix}
+                    -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} -DWEIR_HAS_MOLD=${WEIR_HAS_MOLD}
+                    -DCMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
+    --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --no-tests=error)
+  set_tests_properties(released.programs PROPERTIES FIXTURES_REQUIRED installed TIMEOUT 2400 COST 900)
+endif()

@@ -114,7 +114,15 @@ class FindPackage(Project):
         commands = [entry["command"] for entry in entries]
         users = {re.search(r"(\w+)\.dir/", command)[1] for command in commands if "cmake_pch" in command}
         self.assertEqual(users, {"my_app"})
-        self.assertIn("#include <weir/weir.h>", (self.folder / "build/CMakeFiles/my_app.dir/cmake_pch.hxx").read_text())
+        header = (self.folder / "build/CMakeFiles/my_app.dir/cmake_pch.hxx").read_text()
+        self.assertEqual(re.findall("#include <weir/(.*)>", header), ["weir.h", "state/json_serde.h", "main.h"])
+
+    def test_a_project_is_told_once_that_it_is_not_optimized(self):
+        del self.environment["CMAKE_BUILD_TYPE"]
+        configure = self.project(*["find_package(weir REQUIRED COMPONENTS runtime)"] * 2)
+        for build_type, flags, notices in [("", "", 1), ("", "-O1", 0), ("Debug", "", 0), ("Release", "", 0)]:
+            result = self.attempt(*configure, f"-DCMAKE_BUILD_TYPE={build_type}", f"-DCMAKE_CXX_FLAGS={flags}")
+            self.assertEqual((result.returncode, result.stderr.count("user has no build type")), (0, notices))
 
     def test_an_unknown_component_and_a_future_version_are_rejected(self):
         for request, reason in [("0.1 REQUIRED COMPONENTS runtime nonesuch", "nonesuch"), ("99.0 REQUIRED", "99.0")]:
@@ -277,6 +285,7 @@ class PkgConfig(Project):
         self.environment["PKG_CONFIG_PATH"] = str(module.parent)
 
     def test_the_readme_program_counts_words(self):
+        self.assertIn(" -O2 ", recipe("pkg-config", "sh"))
         self.shell(recipe("pkg-config", "sh"))
         self.assert_counts_words("my_app", PREFIX / "bin/weir")
 
@@ -306,8 +315,26 @@ class Subproject(Project):
         targets = re.findall(r" -o \S*CMakeFiles/(\w+)\.dir/", "\n".join(self.planned_commands()))
         return {target.removeprefix("weir_") for target in targets if not target.endswith("_proto")}
 
+    def levels(self, target):
+        """The options -O that take effect in the files of a target."""
+        commands = [command for command in self.planned_commands() if re.search(rf" -o \S*/{target}\.dir/", command)]
+        return {["-O0", *re.findall(r" (-O\w*)", command)][-1] for command in commands}
+
 
 class AddSubdirectory(Subproject):
+    def test_the_level_that_a_parent_names_applies_to_every_file(self):
+        for lines, levels in [
+            ([], {"-O2", "-O1", "-Og"}),
+            (["set(CMAKE_BUILD_TYPE Debug)"], {"-O0"}),
+            (["set(CMAKE_CXX_FLAGS -Os)"], {"-Os"}),
+            (["set(CMAKE_BUILD_TYPE Release)", "add_compile_options($<$<CONFIG:Release>:-O3>)"], {"-O3"}),
+            (["set(CMAKE_BUILD_TYPE Release)", "set(CMAKE_CXX_FLAGS_RELEASE -O2)"], {"-O2"}),
+        ]:
+            with self.subTest(lines):
+                self.call(*self.project(*lines, f"add_subdirectory({ROOT} weir)", "add_executable(app main.cc)",
+                                        "target_link_libraries(app PRIVATE weir::log)"), "-DCMAKE_BUILD_TYPE=")
+                self.assertEqual(self.levels("weir_log"), levels)
+
     def test_a_user_of_the_log_needs_builds_and_installs_nothing_else(self):
         # The names of these targets are also those of Weir's programs.
         self.call(*self.project(f"add_subdirectory({ROOT} weir)", "add_executable(orders main.cc)",
@@ -340,6 +367,7 @@ class FetchContent(Subproject):
             re.sub(r"find_package.*\n", recipe("FetchContent", "cmake"), recipe("find_package", "cmake")))
         configure, build = recipe("find_package", "sh").splitlines()
         self.shell(configure)
+        self.assertEqual((self.levels("my_app"), self.levels("weir_log")), ({"-O3"}, {"-O2", "-O1", "-Og"}))
 
         link = self.planned_commands()[-1]
         linked = set(re.findall(r"libweir_(\w+)\.a", link))

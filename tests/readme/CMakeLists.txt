@@ -1,4 +1,4 @@
-add_test(NAME readme.pages COMMAND ${WEIR_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py)
+weir_add_test(NAME readme.pages COMMAND ${WEIR_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py)
 
 # The C++ blocks of the manual. blocks.cc is rewritten only if its content changes.
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/*.md)
@@ -15,8 +15,8 @@ target_compile_options(manual_blocks PRIVATE -O0 -g0 -Werror=unused-result -Werr
 set_target_properties(manual_blocks PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
 
 if(WEIR_BUILD_APPS)
-  weir_tests(readme DEPENDS weir::main weir::testing LABELS rocksdb)
-  add_test(NAME readme.true COMMAND ${WEIR_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py
-           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  set_tests_properties(readme.true PROPERTIES LABELS rocksdb TIMEOUT 300)
+  weir_tests(readme DEPENDS weir::main weir::testing)
+  weir_add_test(NAME readme.true COMMAND ${WEIR_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/readme_test.py
+                ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  set_tests_properties(readme.true PROPERTIES TIMEOUT 300)
 endif()

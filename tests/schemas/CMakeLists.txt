@@ -11,10 +11,12 @@ target_compile_options(weir_shop_protos PRIVATE -O0)
 target_link_libraries(weir_shop_protos PUBLIC protobuf::libprotobuf)
 add_dependencies(weir_protos weir_shop_protos)
 
-weir_tests(schemas DEPENDS weir::schemas weir_shop_protos EXCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/pipeline/main.cc)
+if("components" IN_LIST WEIR_TEST_PARTS)
+  weir_tests(schemas DEPENDS weir::schemas weir_shop_protos EXCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/pipeline/main.cc)
+endif()
 
 # The program of tests/compat/schemas_test.py.
-if(WEIR_BUILD_APPS)
+if(WEIR_BUILD_APPS AND "compat" IN_LIST WEIR_TEST_PARTS)
   add_executable(schema_pipeline pipeline/main.cc)
   target_link_libraries(schema_pipeline PRIVATE weir::weir weir::registry weir::registry_client weir_shop_protos
                         weir_test_main)

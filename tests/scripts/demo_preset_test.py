@@ -1,6 +1,8 @@
-"""scripts/test must find everything that scripts/demo has compiled in ccache."""
+"""The presets of scripts/demo and scripts/test. The latter must find all that the former has compiled in ccache."""
 
 import json
+import os
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -24,12 +26,32 @@ def compilations(preset):
 
 
 class DemoPreset(unittest.TestCase):
-    def test_compiles_a_part_of_release_in_the_same_way(self):
-        demo, release = compilations("demo"), compilations("release")
-        self.assertEqual(demo.items() - release.items(), set())
+    def test_compiles_a_part_of_local_in_the_same_way(self):
+        demo, local = compilations("demo"), compilations("local")
+        self.assertEqual(demo.items() - local.items(), set())
         for file, is_in_demo in [("log/storage/segment/segment.cc", True), ("runtime/http/http_endpoint.cc", False)]:
-            self.assertIn(file, "".join(release.values()))
+            self.assertIn(file, "".join(local.values()))
             self.assertEqual(file in "".join(demo.values()), is_in_demo, file)
+
+    def test_cannot_be_installed(self):
+        build = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(["cmake", "--preset", "demo", "-B", build, "-DWEIR_GROUP_FILES=0"], cwd=ROOT,
+                       stdout=subprocess.DEVNULL, check=True)
+        result = subprocess.run(["cmake", "--install", build, "--prefix", build / "prefix"], capture_output=True,
+                                text=True, check=False)
+        self.assertIn("Use the preset release", " ".join(result.stderr.split()))
+        self.assertEqual((result.returncode, (build / "prefix").exists()), (1, False))
+
+    def test_prefers_the_users_compiler_then_clang_then_gcc(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        script = folder / "choose.cmake"
+        script.write_text(f'include("{ROOT}/cmake/LocalCompiler.cmake")\nmessage("${{CMAKE_CXX_COMPILER}}")')
+        # CMake itself reads $CXX if no compiler is set.
+        for added, cxx, chosen in [("g++", "", "g++"), ("clang++-19", "", "clang++-19"), ("c++", "c++", "")]:
+            (folder / added).touch(0o755)
+            result = subprocess.run([shutil.which("cmake"), "-P", script], env={"PATH": str(folder), "CXX": cxx},
+                                    capture_output=True, text=True, check=True)
+            self.assertEqual(os.path.basename(result.stderr.strip()), chosen)
 
 
 if __name__ == "__main__":

@@ -9,14 +9,14 @@ target_link_libraries(streams_cases PRIVATE weir::operators weir::testing weir::
                                             nlohmann_json::nlohmann_json weir_warnings)
 weir_test_code(streams_cases)
 
-add_test(NAME streams_cases.recorded COMMAND streams_cases tests/data/streams
-         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-add_test(NAME streams_cases.through_app COMMAND streams_cases tests/data/streams --through-app --every 5
-         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-add_test(NAME streams_cases.program COMMAND ${WEIR_PYTHON} -B -m unittest streams_cases_test
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+weir_add_test(NAME streams_cases.recorded COMMAND $<TARGET_FILE:streams_cases> tests/data/streams
+              WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+weir_add_test(NAME streams_cases.through_app COMMAND $<TARGET_FILE:streams_cases> tests/data/streams --through-app --every 5
+              WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+weir_add_test(NAME streams_cases.program COMMAND ${WEIR_PYTHON} -B -m unittest streams_cases_test
+              WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(streams_cases.recorded streams_cases.through_app streams_cases.program
-  PROPERTIES LABELS rocksdb TIMEOUT 600
+  PROPERTIES TIMEOUT 600
   ENVIRONMENT "WEIR_STREAMS_CASES=$<TARGET_FILE:streams_cases>")
 # The program's exit code is 0 for skipped cases.
 set_tests_properties(streams_cases.recorded streams_cases.through_app

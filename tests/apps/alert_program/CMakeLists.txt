@@ -1,3 +1,3 @@
 add_executable(alert_program main.cc)
 target_link_libraries(alert_program PRIVATE weir::weir weir_warnings)
-weir_compile_fast(alert_program)
+weir_compile_program(alert_program)

@@ -1,3 +1,3 @@
 add_executable(session_program main.cc)
 target_link_libraries(session_program PRIVATE weir::weir weir_warnings ${CMAKE_DL_LIBS})
-weir_compile_fast(session_program)
+weir_compile_program(session_program)

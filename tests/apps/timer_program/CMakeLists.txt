@@ -1,3 +1,3 @@
 add_executable(timer_program main.cc)
 target_link_libraries(timer_program PRIVATE weir::weir weir_warnings)
-weir_compile_fast(timer_program)
+weir_compile_program(timer_program)

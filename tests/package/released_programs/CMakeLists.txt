@@ -13,12 +13,12 @@ foreach(release IN LISTS releases)
 endforeach()
 
 foreach(program IN LISTS programs)
-  # A precompiled header would hide a missing include, except in a file that starts with that header.
+  # A precompiled header would hide a missing include, except in a file that starts with the same headers.
   get_target_property(directory ${program} SOURCE_DIR)
   get_target_property(source ${program} SOURCES)
   get_target_property(libraries ${program} LINK_LIBRARIES)
-  file(STRINGS ${directory}/${source} first_directive REGEX "^#" LIMIT_COUNT 1)
-  if(first_directive STREQUAL "#include <weir/weir.h>")
+  file(STRINGS ${directory}/${source} directives REGEX "^#" LIMIT_COUNT 2)
+  if(directives MATCHES "^#include <weir/main.h>;#include <weir/state/json_serde.h>")
     if(header_owner)
       target_precompile_headers(${program} REUSE_FROM ${header_owner})
     else()

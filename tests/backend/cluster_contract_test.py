@@ -1,7 +1,6 @@
 """Runs the backend contract suite (tests/backend) on a cluster of `weir serve` processes."""
 import os
 import subprocess
-import unittest
 
 from nodes import Nodes
 from support import BIN, Case
@@ -9,7 +8,6 @@ from support import BIN, Case
 SUITE = os.path.join(BIN, "backend_tests")
 
 
-@unittest.skipUnless(os.path.exists(SUITE), "backend_tests is not built")
 class ClusterContract(Case):
     def test_three_nodes(self):
         with Nodes(self.folder, os.path.join(BIN, "weir")) as nodes:

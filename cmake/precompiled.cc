@@ -1,0 +1,1 @@
+// The source of a target that exists to own a precompiled header.
