@@ -20,7 +20,7 @@ sys.path.append(str(ROOT / "tests" / "apps"))
 import minio  # noqa: E402
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
-BIN = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else ROOT / "build" / "bin"
+BIN = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else ROOT / "build-local" / "bin"
 ENV = {name: value for name, value in os.environ.items() if not name.startswith("WEIR_")}
 AWS_LINES = (ROOT / "tests" / "support" / "aws.env").read_text(encoding="utf-8").splitlines()
 ENV.update(line.split("=", 1) for line in AWS_LINES if line.startswith("AWS_"))
