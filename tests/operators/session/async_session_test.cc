@@ -398,7 +398,7 @@ TEST_F(AsioSessions, AnswersComeFromAnyThread) {
   expect_order(async_session_handler(
       [this](const SessionRecord& record, AsyncSessionContext& session, SessionDone done) {
         Outcome outcome = append(record, session);
-        io_.post([done = std::move(done), outcome = std::move(outcome)]() mutable {
+        boost::asio::post(io_, [done = std::move(done), outcome = std::move(outcome)]() mutable {
           done(std::move(outcome));
         });
       }));
