@@ -49,8 +49,7 @@ Result<std::unique_ptr<google::protobuf::Message>> new_any_content(
 Status print_protobuf_json(const google::protobuf::Message& message, std::string& out,
                            std::vector<std::string>& omitted);
 // The same in the form of the converter of libprotobuf 3.21, which later versions have changed.
-// It differs for numbers that a proto2 enum lacks, defaults that are not finite or are escaped
-// bytes, and an unset NullValue or empty Value.
+// Errors: also kUnsupported, where the result would differ from that form.
 Status print_legacy_protobuf_json(const google::protobuf::Message& message, std::string& out);
 // Appends the encoding of the JSON to `out`, which is unchanged after an error.
 // Requires: `message` is empty. Errors: kInvalidArgument.

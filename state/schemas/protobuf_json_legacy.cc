@@ -36,9 +36,8 @@ Result<std::string> LegacyProtobufDecoder::key_to_json(ByteView bytes, HeadersVi
   WEIR_TRY(read_protobuf(payload.bytes, *message));
   std::string json;
 #if GOOGLE_PROTOBUF_VERSION >= 4022000
-  if (const Status printed = state::print_legacy_protobuf_json(*message, json); !printed.ok()) {
-    return Error(Errc::kCorrupt, printed.error().message());
-  }
+  // Never kCorrupt: release 0.3 may have converted a key that this printer refuses.
+  WEIR_TRY(state::print_legacy_protobuf_json(*message, json));
 #else
   namespace util = google::protobuf::util;
   // The converter does not merge a field that occurs twice, so the message is written again.

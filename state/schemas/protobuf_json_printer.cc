@@ -5,6 +5,7 @@
 #include <weir/state/protobuf_serde.h>
 
 #include <fmt/format.h>
+#include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/util/field_mask_util.h>
 #include <google/protobuf/util/time_util.h>
 
@@ -123,6 +124,27 @@ bool has_member(const pb::Message& message, const pb::FieldDescriptor& field, Js
                              : !field.has_presence() || reflection.HasField(message, &field);
 }
 
+// Whether libprotobuf 3.21 prints this field, when it is unset, unlike its default value.
+bool has_irregular_default(const pb::FieldDescriptor& field) {
+  switch (field.type()) {
+    case pb::FieldDescriptor::TYPE_FLOAT:
+      return !std::isfinite(field.default_value_float()) ||
+             std::abs(field.default_value_float()) == std::numeric_limits<float>::max();
+    case pb::FieldDescriptor::TYPE_DOUBLE:
+      return !std::isfinite(field.default_value_double());
+    case pb::FieldDescriptor::TYPE_BYTES:
+      return std::ranges::any_of(field.default_value_string(), [](char c) {
+        return c < ' ' || c > '~' || c == '"' || c == '\'' || c == '\\';
+      });
+    case pb::FieldDescriptor::TYPE_ENUM:
+      return is_protobuf_null(field) ||
+             field.default_value_enum() !=
+                 field.enum_type()->FindValueByNumber(field.default_value_enum()->number());
+    default:
+      return false;
+  }
+}
+
 // One value of a field.
 struct FieldValue {
   const pb::Message& message;
@@ -146,7 +168,7 @@ class ProtobufPrinter {
     if (++depth_ > kProtobufDepthMax + 1) {
       return unprintable(fmt::format("messages are nested more than {} deep", kProtobufDepthMax));
     }
-    note_unknown_fields(message);
+    WEIR_TRY(note_unknown_fields(message));
     WEIR_TRY(print_in_form(message));
     --depth_;
     return {};
@@ -157,6 +179,13 @@ class ProtobufPrinter {
 
   static Error unprintable(std::string cause) { return {Errc::kInvalidArgument, std::move(cause)}; }
 
+  static Error no_legacy_form(std::string_view cause) {
+    return {Errc::kUnsupported,
+            fmt::format("{}, so this build cannot write the key as release 0.3 did; export to a "
+                        "new destination, or use a build with Protobuf 3.21",
+                        cause)};
+  }
+
   Status put(std::string_view text) {
     out_ += text;
     return {};
@@ -164,12 +193,28 @@ class ProtobufPrinter {
 
   void separate() { out_ += out_.back() == '{' || out_.back() == '[' ? "" : ","; }
 
-  void note_unknown_fields(const pb::Message& message) {
+  Status note_unknown_fields(const pb::Message& message) {
     const pb::UnknownFieldSet& unknown = message.GetReflection()->GetUnknownFields(message);
     for (int i = 0; i < unknown.field_count() && omitted_.size() < kOmittedMax; ++i) {
       omitted_.push_back(
           fmt::format("field {} of {}", unknown.field(i).number(), message.GetTypeName()));
     }
+    for (int i = 0; dialect_ == JsonDialect::kLegacy && i < unknown.field_count(); ++i) {
+      const pb::Descriptor& type = *message.GetDescriptor();
+      if (type.options().map_entry() || protobuf_json_form(type) != ProtobufJsonForm::kObject) {
+        return no_legacy_form(
+            fmt::format("{} has an unknown field or enum number", type.full_name()));
+      }
+      const auto* field = type.FindFieldByNumber(unknown.field(i).number());
+      if (field != nullptr && field->is_map()) {  // newer versions set the whole entry aside
+        field = field->message_type()->field(1);
+      }
+      if (field != nullptr && field->enum_type() != nullptr) {
+        return no_legacy_form(
+            fmt::format("{} has a number that its enum lacks", field->full_name()));
+      }
+    }
+    return {};
   }
 
   Status print_in_form(const pb::Message& message) {
@@ -226,6 +271,13 @@ class ProtobufPrinter {
       return print_map(message, field);
     }
     if (!field.is_repeated()) {
+      if (dialect_ == JsonDialect::kLegacy && has_irregular_default(field) &&
+          !message.GetReflection()->HasField(message, &field)) {
+        return no_legacy_form(
+            fmt::format("{} is unset and its default is null, an enum alias, escaped bytes, the "
+                        "largest float or not finite",
+                        field.full_name()));
+      }
       return print_value({message, field});
     }
     out_ += '[';
@@ -249,7 +301,7 @@ class ProtobufPrinter {
     }
     out_ += '{';
     for (const auto& [order, entry] : entries) {
-      note_unknown_fields(*entry);
+      WEIR_TRY(note_unknown_fields(*entry));
       if (entry->GetReflection()->GetUnknownFields(*entry).field_count() > 0 &&
           field.message_type()->field(1)->has_presence() &&
           !entry->GetReflection()->HasField(*entry, field.message_type()->field(1))) {
@@ -363,7 +415,8 @@ class ProtobufPrinter {
     std::vector<const pb::FieldDescriptor*> set;
     message.GetReflection()->ListFields(message, &set);
     if (set.empty()) {
-      return put("null");
+      return dialect_ == JsonDialect::kLegacy ? no_legacy_form("a google.protobuf.Value is empty")
+                                              : put("null");
     }
     if (set.front() == message.GetDescriptor()->field(1) &&
         !std::isfinite(message.GetReflection()->GetDouble(message, set.front()))) {
@@ -386,7 +439,7 @@ class ProtobufPrinter {
       return put("}");
     }
     if (protobuf_json_form(*content->GetDescriptor()) == ProtobufJsonForm::kObject) {
-      note_unknown_fields(*content);
+      WEIR_TRY(note_unknown_fields(*content));
       return print_members(*content);
     }
     out_ += R"(,"value":)";

@@ -13,13 +13,20 @@ namespace {
 std::string legacy_json(const std::string& fields, const std::string& hex) {
   google::protobuf::DescriptorPool pool;
   const auto* file =
-      load_protobuf_file(pool, R"(syntax = "proto2"; message K {)" + fields + "}", {}).value();
+      load_protobuf_file(
+          pool,
+          R"(syntax = "proto2"; import "google/protobuf/struct.proto"; message K {)" + fields + "}",
+          {})
+          .value();
   google::protobuf::DynamicMessageFactory factory(&pool);
   const std::unique_ptr<google::protobuf::Message> message(
       factory.GetPrototype(file->message_type(0))->New());
   EXPECT_TRUE(message->ParseFromString(weir::testing::from_hex(hex)));
   std::string json;
-  EXPECT_TRUE(print_legacy_protobuf_json(*message, json).ok());
+  if (const Status printed = print_legacy_protobuf_json(*message, json); !printed.ok()) {
+    EXPECT_EQ(printed.error().code(), Errc::kUnsupported);
+    return "refused";
+  }
   return json;
 }
 
@@ -29,6 +36,30 @@ TEST(ProtobufVersions, LegacyKeysHaveDefaultsAndEmptyGroups) {
             R"({"g":null})");
   EXPECT_EQ(legacy_json("repeated group G = 1 { optional int32 x = 2; }", "0b10010c"),
             R"({"g":[]})");
+}
+
+TEST(ProtobufVersions, LegacyKeysThatWouldDifferAreRefused) {
+  struct Case {
+    const char* fields;
+    const char* refused;
+    const char* accepted;
+  };
+  for (const auto& [fields, refused, accepted] : std::initializer_list<Case>{
+           {"enum E { A = 0; } optional E e = 1;", "0805", "1005"},
+           {"enum E { A = 0; } repeated E e = 1;", "0a020005", "0800"},
+           {"enum E { A = 0; } map<int32, E> m = 1;", "0a0408011005", "0a0408011000"},
+           {"enum E { option allow_alias = true; A = 0; B = 0; } optional E e = 1 [default = B];",
+            "", "0800"},
+           {"optional float f = 1 [default = inf];", "", "0d0000807f"},
+           {"optional float f = 1 [default = 3.4028235e38];", "", "0dffff7f7f"},
+           {"optional google.protobuf.ListValue l = 1;", "0a020800", "0a00"},
+           {"optional double d = 1 [default = nan];", "", "090000000000000000"},
+           {R"(optional bytes b = 1 [default = "\377"];)", "", "0a01ff"},
+           {"optional google.protobuf.NullValue n = 1;", "", "0800"},
+           {"optional google.protobuf.Value v = 1;", "0a00", "0a020800"}}) {
+    EXPECT_EQ(legacy_json(fields, refused), "refused") << fields;
+    EXPECT_NE(legacy_json(fields, accepted), "refused") << fields;
+  }
 }
 
 TEST(ProtobufVersions, NumbersKeepTheirDigits) {
