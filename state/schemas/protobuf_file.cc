@@ -139,6 +139,15 @@ Result<const pb::FileDescriptor*> build_with_imports(pb::DescriptorPool& pool,
   FirstBuildError error;
   const pb::FileDescriptor* const built = pool.BuildFileCollectingErrors(file, &error);
   if (built == nullptr) {
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+    if (error.message.find("custom JSON name") != std::string::npos ||
+        (file.syntax() != "proto3" &&
+         error.message.find("enum name prefix") != std::string::npos)) {
+      error.message +=
+          " Change the name or, if the schema is already registered, use a build with Protobuf "
+          "3.21";
+    }
+#endif
     return invalid_protobuf(error.message);
   }
   return built;
