@@ -84,7 +84,7 @@ TEST_P(KafkasRecords, AreReadAndWrittenByteForByte) {
     const Json& decoded = fixture[fmt::format("decoded {}", partition)];
     const std::string file = read_log(version, partition);
     std::size_t i = 0;
-    for_each_record(file, [&, value_version = value_version](const RecordView& record) {
+    for_each_record(file, [&](const RecordView& record) {
       const Json& expected = decoded.at(i++);
       ++records;
       const ByteView key = record.key.view();
