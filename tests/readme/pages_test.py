@@ -33,7 +33,8 @@ def unindented(text):
 
 
 def words(pages):
-    return sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
+    """Code blocks do not count, so that a limit is never a reason to omit an example."""
+    return sum(len(manual.prose(page).split()) for page in pages)
 
 
 class Pages(unittest.TestCase):
