@@ -66,6 +66,9 @@ FILE_JOBS = {"durable-words": ("`word_count FILE`, which is durable", "1.5"),
              "produce-csv": ("`weir produce` of CSV", "3.0"),
              "produce-keyed": ("`weir produce` with key and time fields on 64 partitions", "2.5"),
              "first-start": ("first start with many store partitions, for each", "1.5")}
+# The comparisons whose pipelines run with the default processing.guarantee, and the output that each default gives.
+DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "files", "large-state", "kafka-streams"}
+OUTPUTS = {"at_least_once": "at-least-once output", "auto": "exactly-once output"}
 SECONDS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
 
@@ -125,10 +128,24 @@ def machine() -> str:
     return f"{len(os.sched_getaffinity(0))} cores of {model[1] if model else platform.machine()}, {system}"
 
 
+def stated(name: str, pattern: str) -> str:
+    found = re.search(pattern, (ROOT / name).read_text("utf-8"))
+    if not found:
+        sys.exit(f"{name} has no match for {pattern}; correct the pattern in scripts/generate_performance.py")
+    return found[1]
+
+
+def product() -> dict[str, str]:
+    """Results outlive the release and the defaults with which they were measured."""
+    return {"release": stated("CMakeLists.txt", r"project\(weir VERSION (\d+\.\d+)"),
+            "default_guarantee": stated("docs/reference/settings.md", r"\| `processing.guarantee` \| `(\w+)`")}
+
+
 def record(job: str) -> bool:
     """A failed run leaves the job's previous results in place."""
     command = f"scripts/bench {job} {JOBS[job]}".strip()
     print(command, file=sys.stderr)
+    measured = product()
     start = time.monotonic()
     done = subprocess.run([*shlex.split(command), "-o", "json"], cwd=ROOT, stdout=subprocess.PIPE, text=True,
                           check=False)
@@ -137,7 +154,7 @@ def record(job: str) -> bool:
         print(f"{done.stdout}{job} failed with exit code {done.returncode} after {len(rows)} figures", file=sys.stderr)
         return False
     run = {"command": command, "date": datetime.datetime.now(datetime.UTC).date().isoformat(), "machine": machine(),
-           "seconds": round(time.monotonic() - start)}
+           "seconds": round(time.monotonic() - start), **measured}
     RESULTS.mkdir(exist_ok=True)
     (RESULTS / f"{job}.jsonl").write_text("\n".join([json.dumps(run), *rows, ""]), "utf-8")
     return True
@@ -156,8 +173,17 @@ def kafka(job: str, metric: str) -> Pair:
     return Pair(Figure(job, metric), Figure(job, f"kafka.{metric}"))
 
 
+def release_of(job: str) -> str:
+    return f"Weir {results(job)[0]['release']}"
+
+
+def conditions_of(job: str) -> str:
+    output = OUTPUTS[results(job)[0]["default_guarantee"]]
+    return f"{release_of(job)}, {output}" if job in DEFAULT_GUARANTEE_JOBS else release_of(job)
+
+
 def command_of(job: str) -> str:
-    return f"`{results(job)[0]['command']}`"
+    return f"`{results(job)[0]['command']}` ({conditions_of(job)})"
 
 
 def table(heads: list[str], rows: list[list[str]], job: str | None = None) -> str:
@@ -364,13 +390,13 @@ def headlines() -> str:
     replicated = kafka("replication", "fsync.1m.throughput")
     duckdb = [100 * Figure("files", f"{job}.cpu").row()["ratio"] for job in FILE_READS]
     return (f"- **{flink('geometric_mean').ratio():.0%} of Apache Flink's CPU time** on the {len(QUERIES)} Nexmark "
-            "queries, in the geometric mean.\n"
+            f"queries, in the geometric mean\n  ({conditions_of('nexmark')}).\n"
             f"- **{min(ratios):.0f} to {max(ratios):.0f}% of Kafka Streams' CPU time** for counts, windows and joins "
-            "on the same Kafka broker.\n"
+            f"on the same Kafka broker\n  ({conditions_of('kafka-streams')}).\n"
             f"- **{min(duckdb):.0f} to {max(duckdb):.0f}% of DuckDB's CPU time** for windows, a keyed function and a "
-            "word count on files.\n"
+            f"word count on files ({release_of('files')}).\n"
             f"- **{replicated.weir}** through three replicas that sync before they acknowledge; Kafka with that "
-            f"durability: {replicated.other}.")
+            f"durability: {replicated.other}\n  ({release_of('replication')}).")
 
 
 def chart_groups() -> dict[str, dict[str, Pair]]:

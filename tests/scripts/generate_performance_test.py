@@ -45,6 +45,18 @@ class GeneratePerformance(unittest.TestCase):
             self.assertIn(f"{page} is outdated", done.stderr)
             self.assertIn(text, (root / page).read_text())
 
+    def test_a_recording_names_its_release_and_guarantee(self):
+        root = self.copy_with({})
+        (root / "CMakeLists.txt").write_text("project(weir VERSION 7.12.0 LANGUAGES CXX)\n")
+        (root / "docs/reference").mkdir()
+        shutil.copy(ROOT / "docs/reference/settings.md", root / "docs/reference")
+        (root / "scripts/bench").write_text("#!/bin/sh\ntail -n +2 bench/results/nexmark.jsonl\n")
+        (root / "scripts/bench").chmod(0o755)
+        done = generate(root, "--record", "nexmark")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        for page in PAGES[:2]:
+            self.assertEqual((root / page).read_text().count("(Weir 7.12, exactly-once output)"), 1)
+
     def test_a_missing_metric_is_named(self):
         done = generate(self.copy_with({"q7.flink.cpu": None}))
         self.assertEqual(done.returncode, 1)
