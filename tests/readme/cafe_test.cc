@@ -19,7 +19,7 @@ struct Takings {
 WEIR_JSON(Takings, cents, orders)
 
 inline constexpr weir::Topic<std::string, CafeOrder> kOrders{"orders"};  // by shop
-inline constexpr weir::Topic<std::string, Takings> kTakings{"takings"};  // by shop and minute
+inline constexpr weir::Topic<weir::Windowed<std::string>, Takings> kTakings{"takings"};
 inline constexpr weir::WindowStore<std::string, Takings> kMinutes{"minutes"};
 
 inline void add_takings(weir::StreamBuilder& builder) {
@@ -34,9 +34,6 @@ inline void add_takings(weir::StreamBuilder& builder) {
             return Takings{.cents = sum.cents + order.cents, .orders = sum.orders + 1};
           })
       .to_stream()
-      .select_key([](const weir::Windowed<std::string>& minute, const Takings&) {
-        return minute.key + "@" + std::to_string(minute.start);
-      })
       .to(kTakings);
 }
 
@@ -58,7 +55,8 @@ TEST(Cafe, EmitsAMinuteOnceItsGracePeriodHasPassed) {
   ASSERT_TRUE(order(55, 900));  // late
   const auto results = driver.read_all(kTakings);
   ASSERT_EQ(results.size(), 1U);
-  EXPECT_EQ(results[0].key, "london@0");
+  EXPECT_EQ(results[0].key->key, "london");
+  EXPECT_EQ(results[0].key->start, 0);
   EXPECT_EQ(results[0].value->cents, 550);
   EXPECT_EQ(driver.dropped(), 1U);
 }
