@@ -63,21 +63,11 @@ class Readme(unittest.TestCase):
                 self.assertEqual(result.returncode, 0, f"{line}\n{result.stderr}")
             program = subprocess.Popen([BIN / "count_words"], cwd=folder, env=ENV, stdin=subprocess.DEVNULL,
                                        stderr=subprocess.PIPE, text=True)
-            follow = "weir consume word-counts --from-beginning --follow --print-key --value-format long"
-            self.assertIn(follow, README)
-            consumer = subprocess.Popen([BIN / "weir", *follow.split()[1:]], cwd=folder, env=ENV,
-                                        stdout=subprocess.PIPE, text=True)
-            self.addCleanup(consumer.communicate)
-            self.addCleanup(consumer.kill)
             try:
                 while program.poll() is None and not pathlib.Path(folder, "weir-data/wal/socket").exists():
                     time.sleep(0.005)
                 fed = self.command("echo 'to be or not to be' | weir produce lines")
                 self.assertEqual(fed.returncode, 0, fed.stderr)
-                shown = {}
-                while shown != {"be": "2", "not": "1", "or": "1", "to": "2"}:
-                    word, count = consumer.stdout.readline().split()
-                    shown[word] = count
                 counts = {}
                 for _ in range(ATTEMPTS_MAX):
                     scan = self.command("weir state scan my-count counts")
@@ -86,6 +76,16 @@ class Readme(unittest.TestCase):
                         break
                 self.assertIsNone(program.poll(), "the program ended by itself")
                 self.assertEqual(counts, {"be": "2", "not": "1", "or": "1", "to": "2"}, scan.stderr)
+                follow = "weir consume word-counts --from-beginning --follow --print-key"
+                self.assertIn(follow, README)
+                consumer = subprocess.Popen([BIN / "weir", *follow.split()[1:]], cwd=folder, env=ENV,
+                                            stdout=subprocess.PIPE, text=True)
+                self.addCleanup(consumer.communicate)
+                self.addCleanup(consumer.kill)
+                shown = {}
+                while shown != {"be": "2", "not": "1", "or": "1", "to": "2"}:
+                    word, count = consumer.stdout.readline().split()
+                    shown[word] = count
                 second = self.command("count_words")
                 self.assertEqual(second.returncode, 1, second.stderr)
                 self.assertIn(str(program.pid), second.stderr, "a second one is told who runs the application")
