@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 // Lanes in the plan. They finish records of a partition in any order, so nothing that needs an
@@ -22,6 +23,14 @@ bool says_what_the_plan_says(const SessionProcessorOptions& options) {
   return !options.group.empty() || !options.topics.empty() || !options.outputs.empty() ||
          options.extractor;
 }
+
+// A session processor runs the lanes, so they have no object in a task.
+class LanesFactory final : public NodeFactory {
+ public:
+  std::unique_ptr<Node> make(const NodeSlot& /*slot*/, Wiring& /*wiring*/) const override {
+    return nullptr;
+  }
+};
 
 }  // namespace
 
@@ -48,7 +57,7 @@ NodeId PlanBuilder::add_lanes(std::string_view name, NodeId parent, bool key_cha
       from.factory->timestamp_extractor()) {
     parent = add_repartition_nodes(fmt::format("{}-sessions", name), false, 0, parent, before);
   }
-  const NodeId node = add_node({parent}, std::string(name), nullptr);
+  const NodeId node = add_node({parent}, std::string(name), std::make_shared<const LanesFactory>());
   plan_->nodes[node].kind = NodeKind::kLanes;
   plan_->nodes[node].lanes = std::move(stage);
   const std::string topic = fmt::format("{}-repartition", name);
@@ -67,7 +76,8 @@ void PlanBuilder::separate_lanes() {
     if (plan_->nodes[shared].children.size() == 1) {
       continue;
     }
-    const NodeId own = add_node({}, plan_->nodes[id].name + "-source", nullptr);
+    const NodeId own =
+        add_node({}, plan_->nodes[id].name + "-source", plan_->nodes[shared].factory);
     std::erase(plan_->nodes[shared].children, id);
     PlanNode& source = plan_->nodes[own];
     source.kind = NodeKind::kSource;
@@ -75,6 +85,8 @@ void PlanBuilder::separate_lanes() {
     source.is_internal = plan_->nodes[shared].is_internal;
     source.key = plan_->nodes[shared].key;
     source.value = plan_->nodes[shared].value;
+    source.layout = plan_->nodes[shared].layout;
+    source.probe = plan_->nodes[shared].probe;
     source.children = {id};
     plan_->nodes[id].parents = {own};
   }

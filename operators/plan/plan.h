@@ -45,9 +45,9 @@ struct PlanNode {
   TypeInfo key;  // of a source or sink of a user's topic
   TypeInfo value;
   RecordLayout layout = {};
-  FactoryPtr factory;
-  RecordProbe probe;  // of a source of a user's topic
-  LanesPtr lanes;     // kLanes
+  FactoryPtr factory;  // never null
+  RecordProbe probe;   // of a source of a user's topic
+  LanesPtr lanes;      // kLanes
   OrderUse order_use = OrderUse::kIfStateful;
   bool has_context_keys = false;     // kSource: see SourceDeclaration
   bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source

@@ -51,6 +51,7 @@ void PlanBuilder::check_name(std::string_view what, std::string_view name) {
 }
 
 NodeId PlanBuilder::add_node(std::vector<NodeId> parents, std::string name, FactoryPtr factory) {
+  WEIR_ASSERT(factory != nullptr);
   const auto id = static_cast<NodeId>(plan_->nodes.size());
   for (const NodeId parent : parents) {
     plan_->nodes[parent].children.push_back(id);

@@ -11,8 +11,7 @@ namespace {
 
 bool has_only_counts_behind(const Plan& plan, const PlanNode& node) {
   return !node.children.empty() && std::ranges::all_of(node.children, [&](NodeId child) {
-    const FactoryPtr& factory = plan.nodes[child].factory;
-    return factory != nullptr && factory->only_counts();
+    return plan.nodes[child].factory->only_counts();
   });
 }
 

@@ -15,7 +15,7 @@ bool is_window_node(const PlanNode& node) {
 }
 
 bool withholds_results(const PlanNode& node) {
-  return node.factory != nullptr && node.factory->result_delay_ms() > 0;
+  return node.factory->result_delay_ms() > 0;
 }
 
 // Whether a record that comes after newer ones may be lost.
@@ -174,8 +174,7 @@ class OrderPlanner {
     if (feeds(part_of_[source], part_of_[sink])) {
       return "it leads back to the sub-topology that writes it";
     }
-    const FactoryPtr& factory = plan_.nodes[source].factory;
-    return factory != nullptr && factory->timestamp_extractor()
+    return plan_.nodes[source].factory->timestamp_extractor()
                ? "its timestamps are extracted after the repartition"
                : "";
   }

@@ -27,9 +27,7 @@ class TimingSearch {
   static bool intersect(const std::vector<std::string>& a, const std::vector<std::string>& b) {
     return std::ranges::find_first_of(a, b) != a.end();
   }
-  static std::int64_t delay_of(const PlanNode& node) {
-    return node.factory == nullptr ? 0 : node.factory->result_delay_ms();
-  }
+  static std::int64_t delay_of(const PlanNode& node) { return node.factory->result_delay_ms(); }
 
   static const WindowOptions* windows_of(const PlanNode& node) {
     const auto* factory = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
