@@ -90,7 +90,9 @@ std::vector<NodeId> upstream_of(const Plan& plan, NodeId id) {
   std::vector<NodeId> found{id};
   for (std::size_t i = 0; i < found.size(); ++i) {
     const PlanNode& current = plan.nodes[found[i]];
-    for (NodeId other = 0; other < found[i]; ++other) {
+    // separate_lanes() adds a source after its lanes.
+    const std::size_t end = current.kind == NodeKind::kLanes ? plan.nodes.size() : found[i];
+    for (NodeId other = 0; other < end; ++other) {
       const bool writes_topic = current.kind == NodeKind::kSource && current.is_internal &&
                                 plan.nodes[other].topics == current.topics;
       if ((writes_topic || std::ranges::count(current.parents, other) > 0) &&

@@ -1,3 +1,5 @@
+#include "operators/plan/record_path.h"
+
 #include <weir/operators/lanes.h>
 #include <weir/operators/stream_builder.h>
 #include <weir/operators/testing/topology_test_driver.h>
@@ -237,6 +239,17 @@ TEST(Lanes, ReadBesideOthersOfTheSameTopic) {
   ASSERT_TRUE(driver.pipe(kChat, "a", "x", 1).ok());
   EXPECT_EQ(values(driver), (std::vector<Text>{"a=1:x"}));
   EXPECT_EQ(driver.read_all(kCounts).size(), 1U);
+}
+
+TEST(Lanes, HaveTheirOwnSourceUpstream) {
+  StreamBuilder b;
+  b.from(kChat).in_lanes(kBot, answer);
+  b.from(kChat).to(kReplies);
+  const Topology topology = std::move(b).build();
+
+  const internal::Plan& plan = topology.plan();
+  const auto upstream = internal::upstream_of(plan, plan.sub_topologies.back().lanes.value());
+  EXPECT_EQ(plan.nodes[upstream.back()].name, "bot-source");
 }
 
 TEST(Lanes, WriteToATopicOrToNobodyWithoutAnInternalTopic) {
