@@ -89,4 +89,21 @@ UserTopics user_topics(const Topology& topology) {
   return topics;
 }
 
+std::map<std::string, std::int32_t> copartitioned_inputs(const Topology& topology) {
+  const Plan& plan = topology.plan();
+  std::map<std::string, std::int32_t> counts;
+  for (const SubTopology& part : plan.sub_topologies) {
+    const auto sized =
+        std::ranges::find_if(plan.repartition_topics, [&](const RepartitionTopic& topic) {
+          return topic.partitions > 0 && std::ranges::count(part.source_topics, topic.name) > 0;
+        });
+    for (const std::string& topic : part.source_topics) {
+      if (sized != plan.repartition_topics.end() && !plan.is_repartition_topic(topic)) {
+        counts.emplace(topic, sized->partitions);
+      }
+    }
+  }
+  return counts;
+}
+
 }  // namespace weir::internal

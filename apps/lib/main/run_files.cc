@@ -82,31 +82,35 @@ class FileJob {
     return internal::with_handovers(topology_, sources.front().file.topic);
   }
 
-  Status load(std::int32_t partitions) {
+  Status load(std::int32_t usual_partitions) {
+    std::map<std::string, std::int32_t> counts = internal::copartitioned_inputs(topology_);
     TransientTopics& topics = log_.admin();
     for (const auto* of_program : {&topics_.inputs, &topics_.outputs}) {
       for (const auto& [name, topic] : *of_program) {
-        topics.add(name, partitions);
+        topics.add(name, counts.try_emplace(name, usual_partitions).first->second);
       }
     }
+    // With a usual count of one, the topology asks for no other.
     if (std::optional<Spool> records =
-            partitions == 1 || !has_keys() ? input_.take_unchanged() : std::nullopt) {
-      topics.add(input_.totals().begin()->first, partitions, std::move(records));
+            usual_partitions == 1 || !has_keys() ? input_.take_unchanged() : std::nullopt) {
+      const std::string& name = input_.totals().begin()->first;
+      topics.add(name, counts.at(name), std::move(records));
     }
     WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, log_.make_sink({}));
-    std::map<const std::string*, SinkTopic> handles;
+    std::map<const std::string*, SinkTopicInfo> opened;
     WEIR_TRY(input_.drain([&](const SortedInput::Record& record) -> Status {
-      if (!handles.contains(&record.topic)) {
-        WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(record.topic));
-        handles[&record.topic] = topic.handle;
+      if (!opened.contains(&record.topic)) {
+        WEIR_TRY_ASSIGN(opened[&record.topic], sink->open_topic(record.topic));
       }
-      const PartitionId partition =
-          record.key.is_null() ? PartitionId(0) : partition_for_key(record.key.view(), partitions);
+      const SinkTopicInfo& topic = opened[&record.topic];
+      const PartitionId partition = record.key.is_null()
+                                        ? PartitionId(0)
+                                        : partition_for_key(record.key.view(), topic.partitions);
       const RecordRef sent{record.key, record.value, record.timestamp, {}};
-      return sink->send(handles[&record.topic], partition, {&sent, 1});
+      return sink->send(topic.handle, partition, {&sent, 1});
     }));
     for (const auto& [name, totals] : input_.totals()) {
-      for (std::int32_t i = 0; i < partitions; ++i) {
+      for (std::int32_t i = 0; i < counts.at(name); ++i) {
         WEIR_TRY_ASSIGN(const PartitionOffsets offsets, topics.offsets({name, PartitionId(i)}));
         loaded_[{name, PartitionId(i)}] = offsets.log_end.value();
       }

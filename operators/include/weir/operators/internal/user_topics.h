@@ -3,6 +3,7 @@
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/topology.h>
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -34,6 +35,9 @@ struct UserTopics {
 };
 
 UserTopics user_topics(const Topology& topology);
+
+// The inputs that a task reads together with a repartition topic of a given size, and that size.
+std::map<std::string, std::int32_t> copartitioned_inputs(const Topology& topology);
 
 // For a topic `input` of one partition in time order: the topology in which each repartition that
 // follows only stateless operators is a call within the task. It has the same results. Returns
