@@ -129,6 +129,14 @@ class FileJob {
     return {};
   }
 
+  // Lanes count null keys and null values together, but only the topology can write a null value.
+  const char* reason_of_lanes() const {
+    const auto is_written = [this](const auto& input) {
+      return topics_.outputs.contains(input.first);
+    };
+    return std::ranges::any_of(topics_.inputs, is_written) ? "null_record" : "null_key";
+  }
+
   Status process(const Topology& topology, AppOptions options, OrderedRun& results) {
     const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(options);
     App app(topology, std::move(options), log_,
@@ -148,6 +156,8 @@ class FileJob {
         const std::string labels = sample.labels.substr(0, sample.labels.rfind('"'));
         results.dropped[labels.substr(labels.rfind('"') + 1)] +=
             static_cast<std::uint64_t>(sample.value);
+      } else if (sample.name == "weir_lanes_dropped_records_total" && sample.value > 0) {
+        results.dropped[reason_of_lanes()] += static_cast<std::uint64_t>(sample.value);
       } else if (sample.name == "weir_task_join_misses_total") {
         results.join_misses += static_cast<std::uint64_t>(sample.value);
       }

@@ -108,5 +108,15 @@ TEST(LanesWithSharedInput, RunOnAFile) {
   });
 }
 
+// Both the count and the lanes drop each row.
+TEST(LanesWithSharedInput, ReportRowsWithoutAKey) {
+  expect_in_own_process([]() -> Status {
+    internal::TemporaryDirectory directory;
+    WEIR_TRY_ASSIGN(const std::string root, directory.create("weir-chat"));
+    WEIR_TRY_ASSIGN(FileRun run, run_files(chat_topology(), {{kChat, write_chat(root)}}));
+    return check_text(std::to_string(run.dropped["null_key"]), "12");
+  });
+}
+
 }  // namespace
 }  // namespace weir::test::event_time::shared_input_test
