@@ -315,7 +315,8 @@ std::string Scenario::results_topic() const {
 }
 
 std::int32_t Scenario::partitions_of(std::size_t topic) const {
-  return topic == 0 ? partitions : steps[topic - 1].partitions;
+  return topic == 0 ? partitions
+                    : steps[topic - 1].side_partitions.value_or(steps[topic - 1].partitions);
 }
 
 std::string Scenario::describe() const {

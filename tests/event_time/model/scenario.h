@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -65,6 +66,7 @@ struct Step {
   bool is_specified = true;
   bool pre_aggregates = false;
   bool loads_first = false;  // the second input is reference data, and is stored before the others
+  std::optional<std::int32_t> side_partitions = {};  // of its topic, if not those of the operator
 
   bool has_side() const { return (op >= Op::kMerge && op <= Op::kTableJoin) || op == Op::kConnect; }
   bool looks_up_side() const { return op == Op::kTableJoin || op == Op::kConnect; }

@@ -71,6 +71,10 @@ TimeWindows time_windows(const Step& step) {
   }
 }
 
+Numbers read_numbers(StreamBuilder& builder, NumberTopic topic, const Program& program) {
+  return program.time_of ? builder.from(topic, program.time_of) : builder.from(topic);
+}
+
 // Adds one step to the builder.
 class StepBuilder {
  public:
@@ -91,15 +95,22 @@ class StepBuilder {
     const Numbers input =
         step_.rekey == Rekey::kNone ? previous : rekey(previous, number_, step_.rekey);
     Numbers output = apply(input);
-    output
-        .map([number = number_](const std::string& key, Number value) {
-          return Pair(fmt::format("{} {}", number, key), value);
-        })
-        .to(NumberTopic::named(scenario_.results_topic()));
+    write_results(output, "");
+    if (step_.op == Op::kLanes && program_.shares_lanes_input) {
+      write_results(input, kCopyPrefix);
+    }
     return output;
   }
 
  private:
+  void write_results(const Numbers& stream, const char* prefix) const {
+    stream
+        .map([number = number_, prefix](const std::string& key, Number value) {
+          return Pair(fmt::format("{} {}{}", number, prefix, key), value);
+        })
+        .to(NumberTopic::named(scenario_.results_topic()));
+  }
+
   Numbers rekey(const Numbers& stream, std::size_t salt, Rekey how) const {
     const Numbers keyed = stream.select_key(
         [salt, keys = step_.keys](Number value) { return new_key(value, salt, keys); });
@@ -111,7 +122,8 @@ class StepBuilder {
     if (step_.loads_first) {
       return builder_.from(side_topic(), kLoadFirst);
     }
-    const Numbers stream = step_.has_topic() ? builder_.from(side_topic()) : source_;
+    const Numbers stream =
+        step_.has_topic() ? read_numbers(builder_, side_topic(), program_) : source_;
     return step_.side == Side::kTopic ? stream
                                       : rekey(stream, number_ + kSideSalt, Rekey::kExplicit);
   }
@@ -281,7 +293,10 @@ class StepBuilder {
   Numbers join_table(const Numbers& input) {
     const NumberStore store = NumberStore::named(fmt::format("table{}", number_));
     if (step_.side == Side::kTopic) {
-      return input.left_join(builder_.table_from(side_topic(), store), join_left, {.name = name_});
+      const auto table = program_.time_of
+                             ? builder_.table_from(side_topic(), store, program_.time_of)
+                             : builder_.table_from(side_topic(), store);
+      return input.left_join(table, join_left, {.name = name_});
     }
     return input.left_join(side().to_table(store), join_left, {.name = name_});
   }
@@ -306,7 +321,8 @@ class StepBuilder {
 
 Topology build_topology(const Scenario& scenario, const Program& program) {
   StreamBuilder builder;
-  const Numbers source = builder.from(NumberTopic::named(scenario.input_topic(0)));
+  const Numbers source =
+      read_numbers(builder, NumberTopic::named(scenario.input_topic(0)), program);
   Numbers stream = source;
   for (std::size_t number = 1; number <= scenario.steps.size(); ++number) {
     stream = StepBuilder(scenario, program, number, builder, source).add(stream);
