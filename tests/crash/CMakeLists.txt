@@ -32,7 +32,7 @@ weir_register_tests(crash_tests TIMEOUT 1800)
 
 function(weir_program_to_kill name source)
   add_executable(${name} ${source})
-  target_link_libraries(${name} PRIVATE weir_crash_support weir_warnings)
+  target_link_libraries(${name} PRIVATE weir_crash_support weir::weir weir_warnings)
   weir_compile_program(${name})
   add_dependencies(crash_tests ${name})
 endfunction()

@@ -101,7 +101,7 @@ TEST(AsyncSession, WhatIsThrownBeforeOrBehindAWaitIsClassified) {
     if (value == "late") {
       throw std::runtime_error("hopeless");
     }
-    co_await session.until([&](const SessionResume& resume) {
+    std::ignore = co_await session.until([&](const SessionResume& resume) {
       if (value == "start" && record.attempt == 1) {
         throw std::runtime_error("a start that fails");
       }
@@ -251,7 +251,8 @@ TEST(AsyncSession, WhoEndsAWaitOfAProcessorThatIsGoneHarmsNobody) {
   {
     SessionWorld world;
     open(world, [&](const SessionRecord& record, AsyncSessionContext& session) -> SessionTask {
-      co_await session.until([&](SessionResume resume) { kept.push_back(std::move(resume)); });
+      std::ignore =
+          co_await session.until([&](SessionResume resume) { kept.push_back(std::move(resume)); });
       co_return append(record, session);
     });
     world.send("s", "a");
@@ -271,7 +272,8 @@ TEST(AsyncSession, WhatEndsBehindAHandOverChangesNothing) {
   const AsyncSessionHandler handler = [&](const SessionRecord& record,
                                           AsyncSessionContext& session) -> SessionTask {
     if (kept.empty()) {
-      co_await session.until([&](SessionResume resume) { kept.push_back(std::move(resume)); });
+      std::ignore =
+          co_await session.until([&](SessionResume resume) { kept.push_back(std::move(resume)); });
     }
     co_return append(record, session);
   };
