@@ -10,7 +10,7 @@ from pathlib import Path
 LANDED = Path(".ci/landed")
 CPP = (".cc", ".h")
 JAVASCRIPT = (".js", ".cjs", ".d.ts")
-EXCLUDED = ("tests/data/", "tests/released/")
+EXCLUDED = ("tests/data/", "tests/released/", "cmake/precompiled.cc")  # the last has no code
 HUNK = re.compile(r"^@@ -\S+ \+(\d+)(?:,(\d+))? @@", re.MULTILINE)
 LITERAL_OR_COMMENT = re.compile(r'("(?:\\.|[^"\\\n])*")|//(?!.*NOLINT).*|#include.*')
 

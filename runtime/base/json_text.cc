@@ -102,7 +102,7 @@ std::string json_bytes(const NullableBytes& bytes) {
     return "null";
   }
   return is_utf8(bytes.view()) ? json_string(bytes.view())
-                               : fmt::format("{{\"hex\":\"{}\"}}", hex_text(bytes.view()));
+                               : fmt::format(R"({{"hex":"{}"}})", hex_text(bytes.view()));
 }
 
 }  // namespace weir

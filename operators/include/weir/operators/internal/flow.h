@@ -536,7 +536,8 @@ class NodePtr {
   NodeType* get() const { return static_cast<NodeType*>(owner_.get()); }
   NodeType* operator->() const { return get(); }
   NodeType& operator*() const { return *get(); }
-  explicit(false) operator std::unique_ptr<Node>() && { return std::move(owner_); }
+  // NOLINTNEXTLINE(google-explicit-constructor): converts as a unique_ptr of the node would
+  operator std::unique_ptr<Node>() && { return std::move(owner_); }
 
  private:
   std::unique_ptr<Node> owner_;
