@@ -8,7 +8,7 @@ find_program(WEIR_PYTHON NAMES python3 REQUIRED)
 # A project that fetches Weir does not edit it, so it gets the shortest full build.
 set(weir_group_files 0)
 if(NOT PROJECT_IS_TOP_LEVEL)
-  set(weir_group_files 64)
+  set(weir_group_files 32)
 endif()
 set(WEIR_GROUP_FILES ${weir_group_files} CACHE STRING "Maximum source files compiled together (0: each alone)")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/compile_groups.py)
@@ -63,7 +63,7 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR MATCHES "Ninja")
 endif()
 
 # The library sources that the program of scripts/demo does not need, and exceptions to that. WEIR_DEMO_ONLY omits them.
-# The preset local keeps them in separate groups, and so finds the demo's groups in ccache. If the demo fails to link,
+# Other builds keep them in separate groups, so that local finds the demo's groups in ccache. If the demo fails to link,
 # add the file that defines the missing symbol to the exceptions.
 set(weir_unused_by_demo
   "^log/(inspect|backup)/" "^log/client/embedded/(log_repair|bucket_takeover)" "^log/format/protocol/(frame|requests|backup_messages)"
@@ -147,9 +147,7 @@ function(weir_compile_in_groups target)
     set(is_unused FALSE)
     if(BY_TEMPERATURE IN_LIST ARGN AND weir_has_temperatures)
       weir_temperature_of(temperature ${source})
-      if(weir_is_local OR WEIR_DEMO_ONLY)
-        weir_is_unused_by_demo(is_unused ${source})
-      endif()
+      weir_is_unused_by_demo(is_unused ${source})
     endif()
     if(NOT is_unused)
       list(APPEND ${temperature}_sources ${source})
