@@ -18,7 +18,7 @@ TEST(FileSystemLimits, TrustsSyncfsOnLocalFileSystemsFromLinux58) {
   EXPECT_FALSE(internal::is_syncfs_reliable("5.7.19", EXT4_SUPER_MAGIC));
   EXPECT_FALSE(internal::is_syncfs_reliable("4.18.0-513.el8", XFS_SUPER_MAGIC));
   EXPECT_FALSE(internal::is_syncfs_reliable("", EXT4_SUPER_MAGIC));
-  EXPECT_FALSE(internal::is_syncfs_reliable("6.1.0", FUSE_SUPER_MAGIC));
+  EXPECT_FALSE(internal::is_syncfs_reliable("6.1.0", V9FS_MAGIC));
   EXPECT_FALSE(internal::is_syncfs_reliable("6.1.0", NFS_SUPER_MAGIC));
 }
 
