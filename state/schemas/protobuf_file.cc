@@ -74,6 +74,48 @@ bool is_nested_too_deeply(const std::string& text) {
   return braces + angles > kProtoNestingMax;
 }
 
+Status parse_proto_text(const std::string& text, pb::FileDescriptorProto& file) {
+  pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
+  FirstSyntaxError error;
+  pb::io::Tokenizer tokens(&input, &error);
+  pb::compiler::Parser parser;
+  parser.RecordErrorsTo(&error);
+  if (!parser.Parse(&tokens, &file) || !error.message.empty()) {
+    return invalid_protobuf(error.message);
+  }
+  return {};
+}
+
+// Registries print the entry of a map with this option, which newer parsers refuse. They get it
+// under another name of the same length.
+constexpr std::string_view kMapEntryOption = "option map_entry";
+constexpr std::string_view kHiddenMapEntry = "MAP_ENTRY";
+
+// NOLINTNEXTLINE(misc-no-recursion): is_nested_too_deeply() limits the depth.
+void restore_map_entries(pb::RepeatedPtrField<pb::DescriptorProto>& messages) {
+  for (pb::DescriptorProto& message : messages) {
+    for (int i = 0; i < message.options().uninterpreted_option_size(); ++i) {
+      auto& name = *message.mutable_options()->mutable_uninterpreted_option(i)->mutable_name(0);
+      if (name.name_part() == kHiddenMapEntry) {
+        name.set_name_part("map_entry");
+      }
+    }
+    restore_map_entries(*message.mutable_nested_type());
+  }
+}
+
+Status parse_with_map_entries(std::string text, pb::FileDescriptorProto& file) {
+  for (std::size_t at = text.find(kMapEntryOption); at != std::string::npos;
+       at = text.find(kMapEntryOption, at)) {
+    text.replace(at + kMapEntryOption.size() - kHiddenMapEntry.size(), kHiddenMapEntry.size(),
+                 kHiddenMapEntry);
+  }
+  file.Clear();
+  WEIR_TRY(parse_proto_text(text, file));
+  restore_map_entries(*file.mutable_message_type());
+  return {};
+}
+
 Status parse_file_proto(const std::string& text, pb::FileDescriptorProto& file) {
   if (is_serialized_protobuf_file(text)) {
     const std::optional<std::string> bytes = from_protobuf_base64(text);
@@ -85,15 +127,10 @@ Status parse_file_proto(const std::string& text, pb::FileDescriptorProto& file) 
   if (is_nested_too_deeply(text)) {
     return invalid_protobuf(fmt::format("it is nested more than {} deep", kProtoNestingMax));
   }
-  pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
-  FirstSyntaxError error;
-  pb::io::Tokenizer tokens(&input, &error);
-  pb::compiler::Parser parser;
-  parser.RecordErrorsTo(&error);
-  if (!parser.Parse(&tokens, &file) || !error.message.empty()) {
-    return invalid_protobuf(error.message);
-  }
-  return {};
+  Status parsed = parse_proto_text(text, file);
+  const bool refuses_map_entry =
+      !parsed.ok() && parsed.error().message().find("map_entry should not") != std::string::npos;
+  return refuses_map_entry ? parse_with_map_entries(text, file) : parsed;
 }
 
 Status find_import(const std::string& path, SchemaSources references,

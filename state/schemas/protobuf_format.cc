@@ -108,9 +108,9 @@ class ProtobufFormat final : public ParsedSchema {
 
   Status to_json(ByteView payload, MessageIndexes indexes, std::string& out) const override {
     WEIR_TRY_ASSIGN(const auto message, new_message(indexes, Errc::kCorrupt));
-    WEIR_TRY(weir::internal::read_protobuf(payload, *message));
-    const std::size_t start = out.size();
     std::vector<std::string> omitted;
+    WEIR_TRY(read_protobuf_for_json(payload, *message, omitted));
+    const std::size_t start = out.size();
     if (const Status printed = print_protobuf_json(*message, out, omitted); !printed.ok()) {
       out.resize(start);
       return Error(Errc::kCorrupt, fmt::format("cannot convert the Protobuf message {} to JSON: {}",

@@ -17,6 +17,8 @@ namespace weir::state {
 
 // As in libprotobuf's parser. An Any can hide further levels from that parser.
 inline constexpr int kProtobufDepthMax = 100;
+// Further unknown fields of a record are not described.
+inline constexpr std::size_t kProtobufOmittedMax = 8;
 
 // How a message appears in JSON.
 enum class ProtobufJsonForm : std::uint8_t {
@@ -44,6 +46,10 @@ bool is_protobuf_time(ProtobufJsonForm form, std::int64_t seconds, std::int64_t 
 Result<std::unique_ptr<google::protobuf::Message>> new_any_content(
     const google::protobuf::Message& any, std::string_view url);
 
+// Parses a message for print_protobuf_json(). Newer versions of libprotobuf silently discard the
+// unknown fields of a map entry, so `omitted` gets those here. Errors: kCorrupt.
+Status read_protobuf_for_json(std::string_view bytes, google::protobuf::Message& message,
+                              std::vector<std::string>& omitted);
 // Appends to `out`, also if it fails. `omitted` gets a description of each unknown field, which
 // JSON cannot hold. Errors: kInvalidArgument.
 Status print_protobuf_json(const google::protobuf::Message& message, std::string& out,

@@ -26,8 +26,7 @@ namespace {
 
 namespace pb = google::protobuf;
 
-constexpr int kSingular = -1;           // in place of an index
-constexpr std::size_t kOmittedMax = 8;  // further unknown fields of a record are not described
+constexpr int kSingular = -1;  // in place of an index
 
 bool is_escaped_code_point(std::uint32_t code) {
   constexpr std::pair<std::uint32_t, std::uint32_t> kRanges[] = {
@@ -195,7 +194,7 @@ class ProtobufPrinter {
 
   Status note_unknown_fields(const pb::Message& message) {
     const pb::UnknownFieldSet& unknown = message.GetReflection()->GetUnknownFields(message);
-    for (int i = 0; i < unknown.field_count() && omitted_.size() < kOmittedMax; ++i) {
+    for (int i = 0; i < unknown.field_count() && omitted_.size() < kProtobufOmittedMax; ++i) {
       omitted_.push_back(
           fmt::format("field {} of {}", unknown.field(i).number(), message.GetTypeName()));
     }
@@ -432,7 +431,8 @@ class ProtobufPrinter {
       return put("{}");
     }
     WEIR_TRY_ASSIGN(const auto content, new_any_content(any, url));
-    WEIR_TRY(weir::internal::read_protobuf(bytes, *content));
+    WEIR_TRY(dialect_ == JsonDialect::kLegacy ? weir::internal::read_protobuf(bytes, *content)
+                                              : read_protobuf_for_json(bytes, *content, omitted_));
     out_ += R"({"@type":)";
     WEIR_TRY(print_text(url));
     if (dialect_ == JsonDialect::kLegacy && bytes.empty()) {

@@ -62,6 +62,37 @@ TEST(ProtobufVersions, LegacyKeysThatWouldDifferAreRefused) {
   }
 }
 
+// The JSON, and the first omitted field.
+std::string json_of_maps(const std::string& syntax, const std::string& hex) {
+  google::protobuf::DescriptorPool pool;
+  const auto* file =
+      load_protobuf_file(
+          pool,
+          "syntax = '" + syntax + "'; message K { map<int32, int32> m = 1; map<int32, K> k = 2; }",
+          {})
+          .value();
+  google::protobuf::DynamicMessageFactory factory(&pool);
+  const std::unique_ptr<google::protobuf::Message> message(
+      factory.GetPrototype(file->message_type(0))->New());
+  std::vector<std::string> omitted;
+  std::string json;
+  EXPECT_TRUE(read_protobuf_for_json(weir::testing::from_hex(hex), *message, omitted).ok());
+  EXPECT_TRUE(print_protobuf_json(*message, json, omitted).ok());
+  return omitted.empty() ? json : json + " " + omitted.front();
+}
+
+TEST(ProtobufVersions, UnknownFieldsOfMapEntriesAreReported) {
+  EXPECT_EQ(json_of_maps("proto2", "0a020801"), R"({"m":{"1":0},"k":{}})");
+  EXPECT_EQ(json_of_maps("proto2", "0a0408011805"), R"({"m":{},"k":{}} field 3 of K.MEntry)");
+  EXPECT_EQ(json_of_maps("proto2", "0a0408011200 0a0408021007"),
+            R"({"m":{"2":7},"k":{}} field 2 of K.MEntry)");
+  EXPECT_EQ(json_of_maps("proto2", "0a06080110071805"),
+            R"({"m":{"1":7},"k":{}} field 3 of K.MEntry)");
+  EXPECT_EQ(json_of_maps("proto3", "0a0408011805"), R"({"m":{"1":0},"k":{}} field 3 of K.MEntry)");
+  EXPECT_EQ(json_of_maps("proto3", "120a08011206 120408021005"),
+            R"({"m":{},"k":{"1":{"m":{},"k":{}}}} field 2 of K.KEntry)");
+}
+
 TEST(ProtobufVersions, NumbersKeepTheirDigits) {
   EXPECT_EQ(legacy_json("repeated float f = 1;", "0dcdcccc3d 0dabaaaa3e 0d01000000"),
             R"({"f":[0.1,0.333333343,1.40129846e-45]})");

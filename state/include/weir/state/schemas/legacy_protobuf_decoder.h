@@ -20,7 +20,8 @@ class LegacyProtobufDecoder {
   ~LegacyProtobufDecoder();
 
   // Requires: RecordDecoder has read the key as Protobuf. Errors: kCorrupt if release 0.3 could not
-  // convert it; those of the registry.
+  // convert it; kInvalidArgument or kUnsupported if this version of Protobuf cannot reproduce that
+  // JSON; those of the registry.
   Result<std::string> key_to_json(ByteView bytes, HeadersView headers);
 
  private:
