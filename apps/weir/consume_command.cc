@@ -40,6 +40,12 @@ RecordFormat record_format_of(const ConsumeOptions& options) {
   return format;
 }
 
+bool may_be_binary(const RecordView& record) {
+  const auto is_unusual = [](unsigned char byte) { return byte < '\t' || byte > '~'; };
+  return std::ranges::any_of(record.key.view_or_empty(), is_unusual) ||
+         std::ranges::any_of(record.value.view_or_empty(), is_unusual);
+}
+
 // Prints the records of a plan and commits what reached stdout.
 // Threading: confined to its owner; the signal thread only sets stop_.
 class ConsumeRun final : private GroupListener {
@@ -60,9 +66,9 @@ class ConsumeRun final : private GroupListener {
     WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
     WEIR_TRY(waits_out(plan_.failure) ? plan_.failure : Status());
     note_failure(plan_.failure);
-    if (!format_.is_chosen && !schemas_) {
-      const auto type = report::recorded_output_type(access_of(log_, common_), options_.topic);
-      apply_recorded_type(type.ok() ? *type : internal::OutputType(), format_);
+    lacks_type_ = !format_.is_chosen && !schemas_;
+    if (lacks_type_) {
+      find_type();
     }
     split_keys_.emplace(log_.backend(), options_.topic, plan_.topic.partitions);
     if (!settings_.group_id.empty()) {
@@ -263,9 +269,32 @@ class ConsumeRun final : private GroupListener {
     return is_member_ ? Status() : assign_planned();
   }
 
+  void find_type() {
+    const auto type = report::recorded_output_type(access_of(log_, common_), options_.topic);
+    if (type.ok() && !(type->key_layout.empty() && type->value_layout.empty())) {
+      apply_recorded_type(*type, format_);
+      lacks_type_ = false;
+    }
+  }
+
+  // An application records its types before its first result. Most topics never get any, so the
+  // search takes only a small share of the time.
+  void follow_type() {
+    constexpr int kPauseFactor = 50;
+    const MonotonicTime start = system_clock().monotonic();
+    if (start >= next_type_search_) {
+      find_type();
+      next_type_search_ = start + (kPauseFactor * (system_clock().monotonic() - start));
+    }
+  }
+
   Status print(const log::ConsumerRecords& records) {
     for (const log::ConsumerBatch& batch : records.batches()) {
       split_keys_->observe(batch.partition->partition, batch.records);
+      if (lacks_type_ && options_.follow &&
+          (printed_ == 0 || std::ranges::any_of(batch.records, may_be_binary))) {
+        follow_type();
+      }
       print_batch(batch);
     }
     out_.flush();
@@ -358,6 +387,8 @@ class ConsumeRun final : private GroupListener {
   RecordFormat format_ = record_format_of(options_);
   std::optional<SchemaPrinter> schemas_;
   bool cannot_decode_ = false;
+  bool lacks_type_ = false;
+  MonotonicTime next_type_search_{};
   bool may_hint_;
   bool is_member_ = false;
   ConsumePlan plan_;
