@@ -28,6 +28,28 @@ void define_log_dump(CommandLine& line, CLI::App& parent) {
   command.add_flag("--no-decoder", options.no_decoder, "Print records as bytes");
 }
 
+struct SealArguments {
+  std::string directory;
+  bool erase_deleted = false;
+};
+
+int run_seal(const CommonOptions& common, const SealArguments& arguments) {
+  return arguments.erase_deleted ? log_seal_erasing(common, arguments.directory)
+                                 : log_seal(common, arguments.directory);
+}
+
+void define_log_seal(CommandLine& line, CLI::App& parent) {
+  auto [command, options] =
+      line.add(parent,
+               {"seal",
+                "Recover and close the log so that log/ can be copied without wal/",
+                {"weir log seal weir-data", "weir log seal --erase-deleted"}},
+               run_seal);
+  command.add_option("dir", options.directory, "Data directory (default: --data)");
+  command.add_flag("--erase-deleted", options.erase_deleted,
+                   "Also remove the bytes of deleted records, and the checkpoints of stores");
+}
+
 struct RecoverArguments {
   std::string directory;
   bool accept_loss = false;
@@ -60,13 +82,7 @@ void define_log_commands(CommandLine& line) {
   verify_command.add_option("path", paths,
                             "Data, log or partition directories, or .log files (default: --data)");
 
-  auto [seal_command, sealed] =
-      line.add(parent,
-               {"seal",
-                "Recover and close the log so that log/ can be copied without wal/",
-                {"weir log seal weir-data"}},
-               log_seal);
-  seal_command.add_option("dir", sealed, "Data directory (default: --data)");
+  define_log_seal(line, parent);
 
   auto [recover_command, recovered] =
       line.add(parent,

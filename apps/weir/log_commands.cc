@@ -4,6 +4,7 @@
 #include "apps/cli/progress.h"
 #include "apps/cli/stored_report.h"
 #include "apps/lib/report/json_values.h"
+#include "apps/weir/state_erasure.h"
 
 #include <weir/log/log_dump.h>
 #include <weir/log/log_repair.h>
@@ -13,6 +14,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace weir::cli {
@@ -124,6 +126,16 @@ bool is_damaged(const log::PartitionRecovery& recovery) {
 Result<log::RecoveryResult> open_and_close(const CommonOptions& common, const std::string& data) {
   const Progress progress(common, counted_reading());
   return log::seal_log(data);
+}
+
+Result<log::ErasureResult> erase_directory(const CommonOptions& common, const std::string& data) {
+  const Progress progress(common, counted_reading());
+  WEIR_TRY_ASSIGN(log::ErasureResult result, log::erase_deleted_records(data));
+  for (const std::string& state_dir : std::set{join_path(data, "state"), common.state_dir}) {
+    WEIR_TRY(state_dir.empty() ? Status()
+                               : erase_local_state(posix_file_system(), state_dir, result));
+  }
+  return result;
 }
 
 void write_recovery(const CommonOptions& common, const log::RecoveryResult& recovery, Output& out) {
@@ -281,6 +293,28 @@ int log_seal(const CommonOptions& common, const std::string& directory) {
                     log, recovery->was_clean ? "" : ", after a recovery"));
   }
   return recovery_exit_code(*recovery);
+}
+
+int log_seal_erasing(const CommonOptions& common, const std::string& directory) {
+  if (const int code = log_seal(common, directory); code != kOk) {
+    return code;
+  }
+  const std::string& data = directory.empty() ? common.data : directory;
+  const Result<log::ErasureResult> result = erase_directory(common, data);
+  if (!result.ok()) {
+    return report(kProgram, result.error());
+  }
+  Output out;
+  const bool is_json = common.format == Format::kJson;
+  for (const log::ErasureRemnant& remnant : result->remnants) {
+    out.line(is_json ? report::json_text({{"kept", remnant.path}, {"what", remnant.what}})
+                     : fmt::format("kept {}: {}", remnant.path, remnant.what));
+  }
+  const bool is_complete = result->remnants.empty();
+  out.line(is_json ? report::json_text({{"erased", data}, {"complete", is_complete}})
+                   : fmt::format("Erased the deleted records of {}{}.", data,
+                                 is_complete ? "" : ", except as listed"));
+  return kOk;
 }
 
 int log_recover(const CommonOptions& common, const std::string& directory) {

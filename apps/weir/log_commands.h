@@ -9,6 +9,9 @@ namespace weir::cli {
 // `weir log recover --accept-loss`.
 int log_recover_accepting_loss(const CommonOptions& common, const std::string& directory);
 
+// `weir log seal --erase-deleted`.
+int log_seal_erasing(const CommonOptions& common, const std::string& directory);
+
 struct TakeOverArguments {
   std::string directory;
   std::string remote_url;

@@ -76,7 +76,11 @@ Status ContinuityCheck::check_partition(const Cut& cut, const CutLog& log) const
   const Chunk& last = found->second->chunks.back();
   WEIR_TRY_ASSIGN(const BatchHeader header, batch_at_(log, last.end.plus(-1)));
   const bool is_compacted = !last.segment.is_zero() || !log.segments.front().id.is_zero();
-  if (LastBatch::of(header) == last.last_batch() ||
+  // An erasure rewrites the batch that has the log start offset.
+  const bool may_be_erased = header.base_offset < log.log_start &&
+                             header.next_offset() == last.end &&
+                             header.leader_epoch == last.last_batch().epoch;
+  if (LastBatch::of(header) == last.last_batch() || may_be_erased ||
       (is_compacted && may_be_same_compacted_batch(header, last.last_batch(), cut.is_replicated))) {
     return {};
   }

@@ -2,6 +2,7 @@
 
 #include "log/format/record/batch_decoder.h"
 #include "log/format/record/compression.h"
+#include "log/storage/compaction/batch_suffix.h"
 
 #include <weir/runtime/varint.h>
 
@@ -131,6 +132,27 @@ Result<std::optional<ControlType>> marker_type(const BatchHeader& header, ByteVi
   return std::optional(control.type);
 }
 
+Result<SharedBytes> batch_suffix(const BatchHeader& header, ByteView batch, Offset from) {
+  WEIR_TRY_ASSIGN(BatchRecords records,
+                  BatchRecords::open(header, batch, BatchCleaner::Rules().decompressed_bytes_max));
+  std::vector<BatchRecords::One> kept;
+  for (BatchRecords::One record;;) {
+    WEIR_TRY_ASSIGN(const bool more, records.next(record));
+    if (!more) {
+      break;
+    }
+    if (record.offset >= from) {
+      kept.push_back(record);
+    }
+  }
+  if (kept.empty()) {
+    return empty_batch(header, true);
+  }
+  return encode_batch(
+      header, kept,
+      header.has_delete_horizon() ? std::optional(header.base_timestamp) : std::nullopt);
+}
+
 Result<Offset> add_to_map(OffsetMap& map, Offset from, const BatchHeader& header, ByteView batch,
                           std::size_t decompressed_bytes_max) {
   WEIR_TRY_ASSIGN(BatchRecords records, BatchRecords::open(header, batch, decompressed_bytes_max));
@@ -147,8 +169,10 @@ Result<Offset> add_to_map(OffsetMap& map, Offset from, const BatchHeader& header
   }
 }
 
+// A retention of 0 also ends one that began under an earlier setting.
 bool BatchCleaner::has_expired(const BatchHeader& header) const {
-  return header.has_delete_horizon() && header.base_timestamp <= rules_.now &&
+  return header.has_delete_horizon() &&
+         (header.base_timestamp <= rules_.now || rules_.delete_retention_ms == 0) &&
          (!rules_.held_from || header.last_offset() < *rules_.held_from);
 }
 
