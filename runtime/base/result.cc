@@ -1,11 +1,56 @@
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/result.h>
 
+#include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <utility>
 
 namespace weir {
 
 namespace internal {
+namespace {
+
+// kIo precedes kNoSpace, because errc_name() does not tell them apart.
+constexpr auto kPlainErrcNames = std::to_array<std::pair<Errc, std::string_view>>({
+    {Errc::kIo, "IO_ERROR"},
+    {Errc::kNoSpace, "NO_SPACE"},
+    {Errc::kInvalidArgument, "INVALID_ARGUMENT"},
+    {Errc::kRecordTooLarge, "TOO_LARGE"},
+    {Errc::kCorrupt, "CORRUPT_DATA"},
+    {Errc::kUnsupported, "UNSUPPORTED"},
+    {Errc::kTimedOut, "TIMED_OUT"},
+    {Errc::kFenced, "FENCED"},
+    {Errc::kUnavailable, "UNAVAILABLE"},
+    {Errc::kInternal, "INTERNAL_ERROR"},
+});
+
+}  // namespace
+
+std::string_view plain_errc_name(Errc code) {
+  for (const auto& [known, name] : kPlainErrcNames) {
+    if (known == code) {
+      return name;
+    }
+  }
+  return errc_name(code);
+}
+
+std::string plain_error_text(const Error& error) {
+  return std::string(plain_errc_name(error.code()))
+      .append(error.message().empty() ? "" : ": ")
+      .append(error.message());
+}
+
+std::string plain_error_text(std::string_view text) {
+  const std::string_view given = text.substr(0, text.find(": "));
+  for (const auto& [code, name] : kPlainErrcNames) {
+    if (errc_name(code) == given) {
+      return std::string(name).append(text.substr(given.size()));
+    }
+  }
+  return std::string(text);
+}
 
 void assertion_failed(const char* condition, const char* file, int line) noexcept {
   std::fprintf(stderr, "assertion failed: %s at %s:%d\n", condition, file, line);
@@ -29,7 +74,8 @@ void delete_error(Error* error) noexcept {
 #endif
 
 void value_missing(const Error& error) noexcept {
-  std::fprintf(stderr, "value() of a Result that is an error: %s\n", error.to_string().c_str());
+  std::fprintf(stderr, "value() of a Result that is an error: %s\n",
+               plain_error_text(error).c_str());
   std::fflush(stderr);
   std::abort();
 }

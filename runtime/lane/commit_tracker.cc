@@ -72,8 +72,16 @@ void CommitTracker::add_chunk(std::uint64_t seq) {
   place = spare_ != nullptr ? std::move(spare_) : std::make_unique<Chunk>();
 }
 
+void CommitTracker::skip_batch(LeaderEpoch epoch) {
+  if (epoch != kNoLeaderEpoch && epoch != marks_.back().epoch) {
+    skipped_epochs_.erase(skipped_epochs_.begin(), skipped_epochs_.lower_bound(base_));
+    skipped_epochs_.insert_or_assign(next_, epoch);
+  }
+}
+
 LeaderEpoch CommitTracker::commit_epoch() const {
-  return marks_.front().epoch;
+  const auto skipped = skipped_epochs_.find(base_);
+  return skipped == skipped_epochs_.end() ? marks_.front().epoch : skipped->second;
 }
 
 MonotonicTime CommitTracker::accepted_at(std::uint64_t seq) const {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -62,6 +63,8 @@ class CommitTracker {
       ++version_;
     }
   }
+  // A batch without records, such as a transaction marker, was read. It can begin a leader epoch.
+  void skip_batch(LeaderEpoch epoch);
   // The record is terminal. False when it was already or never was accepted.
   bool done(std::uint64_t seq) {
     if (seq < base_ || seq >= next_) {
@@ -88,7 +91,7 @@ class CommitTracker {
 
   // The first unfinished record, else behind everything that was accounted for.
   Offset commit_value() const { return empty() ? fetch_next_ : slot(base_).offset; }
-  // Leader epoch of the last record below commit_value().
+  // Leader epoch of the last batch below commit_value().
   LeaderEpoch commit_epoch() const;
   Offset fetch_next() const { return fetch_next_; }
   // The highest finished record; kNoOffset before the first.
@@ -182,7 +185,8 @@ class CommitTracker {
   std::size_t window_max_;
   Offset fetch_next_;
   Offset highest_done_ = kNoOffset;
-  std::deque<Mark> marks_;  // the first covers the record below base_
+  std::deque<Mark> marks_;                               // the first covers the record below base_
+  std::map<std::uint64_t, LeaderEpoch> skipped_epochs_;  // new ones, by the seq that follows
 };
 
 }  // namespace weir::internal

@@ -61,6 +61,10 @@ bool Dispatcher::is_assigned(std::uint32_t partition) const {
   return partition < partitions_.size() && partitions_[partition].state != State::kUnassigned;
 }
 
+bool Dispatcher::has_open_partition() const {
+  return std::ranges::count(partitions_, State::kOpen, &Partition::state) > 0;
+}
+
 void Dispatcher::send_command(std::uint32_t worker, const ShardCommand& command) {
   std::vector<ShardMessage>& messages = outbox_[worker];
   if (messages.empty() || !messages.back().records.empty()) {
@@ -190,6 +194,7 @@ bool Dispatcher::dispatch(std::uint32_t number, Pending& pending, MonotonicTime 
   Partition& partition = partitions_[number];
   HeldBlock& held = blocks_[pending.block];
   if (held.block.records.empty()) {
+    partition.tracker->skip_batch(held.block.leader_epoch);
     return true;
   }
   if (has_congested_worker(number)) {
@@ -208,9 +213,19 @@ bool Dispatcher::dispatch(std::uint32_t number, Pending& pending, MonotonicTime 
       partition.is_window_full = true;
       return false;
     }
+    if (options_.keeps_batches_whole && exceeds_lane_map(partition, held, pending.next)) {
+      return false;
+    }
     route(number, partition, held, pending);
   }
   return true;
+}
+
+bool Dispatcher::exceeds_lane_map(const Partition& partition, const HeldBlock& held,
+                                  std::uint32_t index) const {
+  std::uint64_t hash = 0;
+  session_of(held, index, &hash);
+  return !partition.mapped.has_room_for(hash);
 }
 
 NullableBytes Dispatcher::session_of(const HeldBlock& held, std::uint32_t index,
@@ -261,6 +276,9 @@ std::vector<Delivery>& Dispatcher::outgoing(std::uint32_t worker) {
   const bool is_known = partition.finished.has_value() || !partition.crashes.empty();
   if (is_known && recall(partition, *seq, delivery)) [[unlikely]] {
     return;
+  }
+  if (options_.keeps_batches_whole) [[unlikely]] {
+    partition.mapped.add(delivery.hash);
   }
   if (partition.watch != nullptr && partition.watch->is_active()) [[unlikely]] {
     delivery.crashes =
@@ -318,6 +336,9 @@ void Dispatcher::finish_record(const Completion& completion, MonotonicTime now) 
   }
   if (completion.fate == Fate::kGapSkipped) [[unlikely]] {
     note_skip(completion, seq, now);
+  }
+  if (options_.keeps_batches_whole) [[unlikely]] {
+    partition.mapped.remove(tracker.session_of(seq));
   }
   const bool is_first_end = tracker.done(seq);
   WEIR_ASSERT(is_first_end);
@@ -498,7 +519,7 @@ std::uint8_t Dispatcher::pause_reasons(const Partition& partition) const {
 
 std::vector<PauseChange> Dispatcher::pauses() {
   std::vector<PauseChange> changes;
-  const std::size_t spilled_records = options_.spills_hot ? spilled() : 0;
+  const std::size_t spilled_records = spilled();
   is_spill_full_ = spilled_records >= options_.spilled_max ||
                    (is_spill_full_ && spilled_records > options_.spilled_max / 4 * 3);
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {

@@ -2,8 +2,10 @@
 
 #include "runtime/lane/commit_tracker.h"
 #include "runtime/lane/crash_watch.h"
+#include "runtime/lane/flood_watch.h"
 #include "runtime/lane/held_blocks.h"
 #include "runtime/lane/held_records.h"
+#include "runtime/lane/lane_map_window.h"
 #include "runtime/lane/lane_messages.h"
 #include "runtime/lane/slot_table.h"
 #include "runtime/lane/spilled_sessions.h"
@@ -44,8 +46,7 @@ struct DispatchOptions {
   std::uint32_t refill_records = 512;   // read again at once
   bool writes_lane_map = true;
   std::size_t lane_map_bytes_max = 0;  // 0: what a commit's metadata takes
-  // Unfinished records that a commit looks at: a hot session may have left millions to the log.
-  std::size_t lane_map_records_max = 1U << 18U;
+  bool keeps_batches_whole = false;    // see LaneMapWindow
   std::uint16_t extractor = 0;  // names how sessions are made of records; below kExtractorsMax
   Duration commit_interval = std::chrono::seconds(1);
   std::uint64_t commit_records = 10'000;
@@ -159,6 +160,8 @@ class Dispatcher {
   // commit, at its deadline, or at once when the partition is lost.
   void release(std::uint32_t number);
   bool is_assigned(std::uint32_t partition) const;
+  // Whether any partition is assigned and not draining.
+  bool has_open_partition() const;
   std::uint32_t epoch(std::uint32_t partition) const { return partitions_[partition].epoch; }
 
   // --- records ------------------------------------------------------------------------------
@@ -178,6 +181,9 @@ class Dispatcher {
   std::vector<PauseChange> pauses();
 
   // --- hot sessions (2.10 b) --------------------------------------------------------------------
+  // For session.hot=auto: asks for spills in partitions that hold more than `backlog_min` records,
+  // or too many bytes. True: call it again within FloodWatch::kInterval.
+  bool watch_floods(std::size_t backlog_min, MonotonicTime now);
   // Records whose session wants them and that only the log has; nullopt: none.
   std::optional<Refill> next_refill();
   // What became of them: `block` has those that the log still has, and `sessions` theirs as in
@@ -235,7 +241,7 @@ class Dispatcher {
 
  private:
   enum class State : std::uint8_t { kUnassigned, kOpen, kDraining };
-  enum class Claim : std::uint8_t { kNone, kIdle, kDemanded, kCommitted };
+  enum class Claim : std::uint8_t { kUnused, kIdle, kDemanded, kCommitted };
   struct Pending {
     std::uint32_t block = 0;
     std::uint32_t next = 0;  // record
@@ -273,13 +279,15 @@ class Dispatcher {
     std::map<Offset, std::uint8_t> crashes;           // of records that are not finished
     bool awaits_commit = false;                       // that names them
     SpilledSessions spilled;
+    FloodWatch floods;
+    LaneMapWindow mapped;                 // only with keeps_batches_whole
     std::vector<Blocked> blocked;         // at most one for each running attempt
     std::uint64_t progress_version = 0;   // of the tracker: needs a commit even if nothing changed
     std::uint64_t stuck = UINT64_MAX;     // seq of the first unfinished record
     MonotonicTime stuck_since{};          // it is the first: those before it are no fault of its
     std::uint64_t skipping = UINT64_MAX;  // seq that was asked to be skipped
     MonotonicTime skipping_since{};
-    Claim claim = Claim::kNone;
+    Claim claim = Claim::kUnused;
     bool has_resigned = false;
     std::uint64_t demanded_version = 0;  // of the tracker: its commit is due at once
     std::unique_ptr<CrashWatch> watch;   // may be null
@@ -300,6 +308,8 @@ class Dispatcher {
   void pump(std::uint32_t number, MonotonicTime now);
   // False: no room; what is left stays pending.
   bool dispatch(std::uint32_t number, Pending& pending, MonotonicTime now);
+  bool exceeds_lane_map(const Partition& partition, const HeldBlock& held,
+                        std::uint32_t index) const;
   void route(std::uint32_t number, Partition& partition, HeldBlock& held, const Pending& pending);
   // Where the worker's next records go.
   std::vector<Delivery>& outgoing(std::uint32_t worker);

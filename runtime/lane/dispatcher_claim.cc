@@ -65,7 +65,7 @@ void Dispatcher::write_claim(Partition& partition, CommitMetadata& metadata) {
   if (partition.watch != nullptr) {
     partition.watch->write(metadata, partition.tracker->fetch_next(), partition.has_resigned);
   }
-  if (partition.claim != Claim::kNone && !partition.failing.empty() && !partition.has_resigned) {
+  if (partition.claim != Claim::kUnused && !partition.failing.empty() && !partition.has_resigned) {
     metadata.processors[kFailingEntry] = static_cast<std::int64_t>(partition.failing.size());
   }
 }

@@ -12,10 +12,8 @@ namespace weir::internal {
 
 namespace {
 
-constexpr std::size_t kUnfinishedMax = 8'192;  // more never fit into a lane map
-constexpr std::size_t kAttemptBytes = 5;       // an offset delta below 2^28 and a count
-constexpr std::size_t kSessionsMax = 512;
-constexpr std::size_t kSeenSessions = 2'048;  // a power of two, well above kSessionsMax
+constexpr std::size_t kAttemptBytes = 5;      // an offset delta below 2^28 and a count
+constexpr std::size_t kSeenSessions = 2'048;  // a power of two, well above kMappedSessionsMax
 constexpr Duration kDemandPause = std::chrono::milliseconds(50);
 constexpr int kGapGuardFactor = 10;
 constexpr int kBlockedChecksPerTimeout = 10;
@@ -129,17 +127,11 @@ void Dispatcher::list_unfinished(const CommitTracker& tracker, Offset highest, L
   seen_sessions_.assign(kSeenSessions, 0);
   bool takes_offsets = true;
   bool takes_sessions = true;
-  std::size_t left = options_.lane_map_records_max;
   tracker.for_each_unfinished([&](std::uint64_t, Offset offset, std::uint64_t hash) {
     if (offset > highest) {
       return false;
     }
-    if (left-- == 0) {
-      offsets.last = std::min(offsets.last, offset.plus(-1));
-      sessions.last = std::min(sessions.last, offset.plus(-1));
-      return false;
-    }
-    if (takes_offsets && offsets.unfinished.size() == kUnfinishedMax) {
+    if (takes_offsets && offsets.unfinished.size() == kMappedRecordsMax) {
       offsets.last = offset.plus(-1);
       takes_offsets = false;
     }
@@ -148,7 +140,7 @@ void Dispatcher::list_unfinished(const CommitTracker& tracker, Offset highest, L
     }
     const std::uint64_t session = hash & kSessionHashMask;
     if (takes_sessions && insert_hash(seen_sessions_, session)) {
-      if (sessions.heads.size() == kSessionsMax) {
+      if (sessions.heads.size() == kMappedSessionsMax) {
         sessions.last = offset.plus(-1);
         takes_sessions = false;
       } else {
@@ -332,7 +324,7 @@ void Dispatcher::finish_commit(CommitResult result, Duration took) {
         partition.drops_map = false;
         if (!partition.demands_commit() && (partition.awaits_commit || partition.awaits_claim())) {
           partition.awaits_commit = false;
-          partition.claim = partition.claim == Claim::kNone ? Claim::kNone : Claim::kCommitted;
+          partition.claim = partition.claim == Claim::kUnused ? Claim::kUnused : Claim::kCommitted;
           pump(commit.partition, last_begun_);
         }
         break;

@@ -7,6 +7,31 @@
 
 namespace weir::internal {
 
+bool Dispatcher::watch_floods(std::size_t backlog_min, MonotonicTime now) {
+  bool has_backlog = false;
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
+    Partition& partition = partitions_[number];
+    if (partition.state != State::kOpen) {
+      continue;
+    }
+    const CommitTracker& tracker = *partition.tracker;
+    const std::size_t in_memory = tracker.unfinished() - partition.spilled.records();
+    if (partition.is_throttled || (in_memory <= backlog_min && !partition.is_over_bytes)) {
+      partition.floods.stop();
+      continue;
+    }
+    has_backlog = true;
+    const std::uint64_t allowed =
+        partition.floods.measure(tracker.next() - tracker.unfinished(), now);
+    if (allowed > partition.spilled.size()) {
+      using enum ShardCommand::Kind;
+      command_workers(number, partition.is_over_bytes ? kSpillLargeFloods : kSpillFloods,
+                      static_cast<std::uint32_t>(allowed - partition.spilled.size()));
+    }
+  }
+  return has_backlog;
+}
+
 void Dispatcher::take_spilled(std::uint32_t worker, const Completion& completion) {
   Partition& partition = partitions_[completion.partition];
   if (completion.epoch != partition.epoch || partition.tracker == nullptr) {
@@ -77,6 +102,9 @@ void Dispatcher::deliver_refill(const Refill& refill, std::uint32_t block,
     ++partition.newly_terminal;
     partition.failures.erase(seq);
     partition.tracker->done(seq);
+    if (options_.keeps_batches_whole) {
+      partition.mapped.remove(refill.session_hash);
+    }
     return;
   }
   HeldBlock& held = blocks_[block];

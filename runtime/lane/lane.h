@@ -39,6 +39,9 @@ enum class LaneState : std::uint8_t {
   kSuspect,     // its head waits for its turn to run alone
 };
 
+// Why a lane waits on its timer, or last did so, other than for a retry.
+enum class LanePause : std::uint8_t { kNoPause, kBatch, kTenant, kHandOver };
+
 // The queue of one session in one partition. At most one record of it is running.
 // Bounds: 120 bytes, and 8 to 32 in the table that finds it.
 struct Lane {
@@ -74,16 +77,24 @@ struct Lane {
   std::uint32_t partition = 0;
   std::uint32_t partition_prev = kNone;
   std::uint32_t partition_next = kNone;
-  std::uint32_t running_slot = 0;   // kRunning: of RunningSlots
+  std::uint32_t running_slot = 0;   // kRunning: of RunningSlots; kTenant: its ticket
   std::uint32_t ended_seq = kNone;  // of the last record that ended in this epoch
   std::uint16_t timer_slot = 0;
+  std::uint16_t unproven = 0;  // so many of its next records may be the one that failed a batch
   LaneState state = LaneState::kFree;
   std::uint8_t flags = 0;
   std::uint8_t served = 0;  // records of the present turn
+  LanePause pause : 2 = LanePause::kNoPause;
+  bool has_batch : 1 = false;       // its attempt was offered waiting records
+  bool has_crashed : 1 = false;     // the unproven records run singly
+  bool is_interrupted : 1 = false;  // a handover asked its last attempt to stop
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
   void set(Flag flag) { flags = static_cast<std::uint8_t>(flags | flag); }
   void clear(Flag flag) { flags = static_cast<std::uint8_t>(flags & ~flag); }
+  bool is_in_backoff() const {
+    return state == LaneState::kWaiting && pause == LanePause::kNoPause;
+  }
 
   NullableBytes session() const {
     if (key_size == kNullKey) {

@@ -2,9 +2,45 @@
 
 #include <weir/runtime/assert.h>
 
+#include <utility>
+
 // Handing a partition over.
 
 namespace weir::internal {
+
+void LaneShard::interrupt(std::uint32_t number) {
+  if (number >= partitions_.size() || !partitions_[number].is_open) {
+    return;
+  }
+  Partition& partition = partitions_[number];
+  partition.is_interrupted = true;
+  for (std::uint32_t index = partition.lanes; index != kNone;
+       index = lanes_[index].partition_next) {
+    Lane& lane = lanes_[index];
+    if (lane.state == LaneState::kRunning && !lane.is_interrupted &&
+        nodes_[lane.current].epoch == partition.epoch) {
+      warn_if_skipped(lane);
+      lane.is_interrupted = true;
+      ++partition.interrupted;
+      cancels_.push_back({index, lane.run_number});
+    }
+  }
+}
+
+void LaneShard::proceed() {
+  for (Partition& partition : partitions_) {
+    partition.is_interrupted = false;
+    for (const std::uint32_t index : std::exchange(partition.withheld, {})) {
+      make_ready(index, false);
+    }
+  }
+}
+
+void LaneShard::warn_if_skipped(const Lane& lane) {
+  if (is_blocked(lane) && nodes_[lane.current].is_terminal && !lane.is_interrupted) {
+    warn_blocked(lane, "the hand-over or close waits for it to return");
+  }
+}
 
 void LaneShard::drain(std::uint32_t number, Drain drain) {
   WEIR_ASSERT(number < partitions_.size());
@@ -22,9 +58,7 @@ void LaneShard::drain(std::uint32_t number, Drain drain) {
   }
   for (std::uint32_t index = partition.lanes; index != kNone;) {
     const std::uint32_t next = lanes_[index].partition_next;
-    if (is_blocked(lanes_[index]) && nodes_[lanes_[index].current].is_terminal) {
-      warn_blocked(lanes_[index], "the hand-over or close waits for it to return");
-    }
+    warn_if_skipped(lanes_[index]);
     if (drain == Drain::kRunning || lanes_[index].state == LaneState::kStopped) {
       discard_lane(index);
     }
@@ -49,7 +83,7 @@ void LaneShard::discard_stash(std::uint32_t number) {
 }
 
 // What is stashed for one lane; others behind it may find room now.
-void LaneShard::discard_stashed(std::uint32_t index) {
+void LaneShard::discard_stashed(std::uint32_t index, Fate fate) {
   Lane& lane = lanes_[index];
   Partition& partition = partitions_[lane.partition];
   std::uint32_t kept = kNone;
@@ -62,7 +96,7 @@ void LaneShard::discard_stashed(std::uint32_t index) {
       partition.stash_tail = next == kNone ? kept : partition.stash_tail;
       --partition.stash_count;
       --lane.stashed;
-      push_completion(lane, nodes_[node], Fate::kDiscarded, true);
+      push_completion(lane, nodes_[node], fate, true);
       --partition.records;
       nodes_.release(node);
     }
@@ -95,7 +129,7 @@ void LaneShard::discard_lane(std::uint32_t index) {
     timers_.remove(index);
   }
   if (lane.stashed > 0) {
-    discard_stashed(index);
+    discard_stashed(index, Fate::kDiscarded);
   }
   cancel_head_letter(index);
   discard_queue(index);
@@ -132,7 +166,8 @@ void LaneShard::detach(std::uint32_t number, std::uint32_t next_epoch) {
     return;
   }
   Partition& partition = partitions_[number];
-  partition.is_draining = false;
+  partition.is_draining = partition.is_interrupted = false;
+  partition.interrupted = 0;
   admit(number, std::nullopt);
   discard_stash(number);
   partition.ready_head = partition.ready_tail = kNone;
@@ -153,7 +188,8 @@ void LaneShard::detach(std::uint32_t number, std::uint32_t next_epoch) {
       WEIR_ASSERT(running_ > 0);
       --running_;
       stop_handler_timer(index);
-      --partition.records;
+      partition.records -= 1 + (lane.has_batch ? batches_.at(index).nodes.size() : 0);
+      lane.is_interrupted = false;
       forget_failure(index);
       lane.ended_seq = kNone;
       quarantined_ -= lane.has(Lane::kQuarantined) ? 1U : 0U;

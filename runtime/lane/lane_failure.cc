@@ -1,6 +1,7 @@
 #include "runtime/lane/lane_shard.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/error_text.h>
 
 #include <fmt/format.h>
 
@@ -54,7 +55,12 @@ constexpr Duration kOutageReportInterval = std::chrono::minutes(1);
   if (!lanes_[index].has(Lane::kFailing)) {
     return;
   }
-  lanes_[index].clear(Lane::kFailing);
+  Lane& lane = lanes_[index];
+  lane.clear(Lane::kFailing);
+  if (options_.batch_records_max > 1 && lane.has(Lane::kSpilled) &&
+      lane.length <= options_.lane_records_max / 4) {
+    report_.hungry.push_back({lane.partition, partitions_[lane.partition].epoch, lane.hash});
+  }
   lanes_[index].clear(Lane::kSkipping);
   const auto entry = failures_.find(index);
   if (entry->second.letter != 0) {
@@ -83,7 +89,18 @@ bool LaneShard::discard_if_draining(std::uint32_t index) {
 [[gnu::noinline]] void LaneShard::retry(std::uint32_t index, Outcome outcome, MonotonicTime now) {
   Failure& entry = failure(index, now);
   entry.cause = std::move(outcome.cause);
-  const bool is_exhausted = outcome.is_counted && count_failure(index, now);
+  entry.counted_since += now - std::min(now, entry.counted_until);
+  const bool is_requested = is_requested_wait(index, outcome);
+  const bool is_counted =
+      outcome.is_counted && !is_requested && outcome.taken == 0 && !lanes_[index].is_interrupted;
+  if (outcome.is_counted && !is_counted) {
+    excuse_failure(index);
+  }
+  if (is_requested) {
+    report_wait(entry, now);
+  }
+  entry.counted_until = is_counted ? MonotonicTime::max() : now;
+  const bool is_exhausted = is_counted && count_failure(index, now);
   if (discard_if_draining(index)) {
     return;
   }
@@ -99,7 +116,43 @@ bool LaneShard::discard_if_draining(std::uint32_t index) {
   }
   count_retry(entry.cause);
   const std::uint32_t failures = std::max<std::uint32_t>(nodes_[lanes_[index].current].failures, 1);
-  wait(index, std::max(options_.retry.backoff(failures, rng_), outcome.min_delay), now);
+  const Duration delay = std::max(options_.retry.backoff(failures, rng_), outcome.min_delay);
+  if (is_counted && rates_.is_set()) {
+    entry.counted_until = now + std::min(delay, kDelayMax);  // then it waits for the rate limit
+  }
+  wait(index, delay, now);
+}
+
+bool LaneShard::is_requested_wait(std::uint32_t index, const Outcome& outcome) const {
+  const auto entry = failures_.find(index);
+  const Duration waited = entry == failures_.end() ? Duration::zero() : now_ - entry->second.first;
+  return outcome.is_counted && outcome.min_delay > Duration::zero() &&
+         waited < options_.retry.wait_max;
+}
+
+// The attempt number and the backoff grow as after any failure.
+void LaneShard::excuse_failure(std::uint32_t index) {
+  constexpr std::uint32_t kExcusedMax = 0x7fff;  // leaves room for counted failures
+  RecordNode& node = nodes_[lanes_[index].current];
+  Failure& entry = failures_[index];
+  if (node.failures < kExcusedMax) {
+    ++node.failures;
+    ++entry.excused;
+  }
+  report_.notes.push_back({lanes_[index].partition, node.epoch, node.seq,
+                           static_cast<std::uint16_t>(node.failures - entry.excused)});
+}
+
+void LaneShard::report_wait(const Failure& entry, MonotonicTime now) {
+  if (now - entry.first < kOutageReportInterval || now < next_wait_report_) {
+    return;
+  }
+  next_wait_report_ = now + kOutageReportInterval;
+  report_.warnings.push_back(fmt::format(
+      "a service has asked a record to wait for {} s, and may do so for session.retry.wait.max.ms; "
+      "set session.rate.max to its rate limit sessions={} error=\"{}\"",
+      (now - entry.first) / std::chrono::seconds(1), failures_.size(),
+      entry.cause.ok() ? std::string() : plain_error_text(entry.cause.error())));
 }
 
 bool LaneShard::count_failure(std::uint32_t index, MonotonicTime now) {
@@ -140,7 +193,7 @@ void LaneShard::report_outage(const Status& cause, MonotonicTime now) {
   report_.warnings.push_back(fmt::format(
       "nearly all attempts are failing, which indicates an outage: records wait and are retried "
       "instead of being exhausted (session.retry.outage.max.ms) sessions={} error=\"{}\"",
-      retrying_, cause.ok() ? std::string() : cause.error().to_string()));
+      retrying_, cause.ok() ? std::string() : plain_error_text(cause.error())));
 }
 
 [[gnu::noinline]] void LaneShard::continue_replay(std::uint32_t index, MonotonicTime now) {
@@ -203,7 +256,7 @@ void LaneShard::exhaust(std::uint32_t index, DeadLetterReason reason, Duration m
     return false;
   }
   lane.state = LaneState::kSuspect;
-  suspects_.push_back(index);
+  suspects_.lanes.push_back(index);
   report_.suspects.push_back(
       {lane.partition, nodes_[lane.head].epoch, nodes_[lane.head].record->offset});
   return false;
@@ -213,29 +266,29 @@ void LaneShard::exhaust(std::uint32_t index, DeadLetterReason reason, Duration m
   if (running_ >= options_.running_max) {
     return false;  // others did not end in time
   }
-  --turns_given_;
-  suspect_ = {};
+  --suspects_.turns_given;
+  suspects_.run = {};
   // One entry for each turn, because a commit may have named the record whose turn it is.
-  WEIR_ASSERT(!suspects_.empty());
-  const std::uint32_t index = suspects_.front();
-  suspects_.pop_front();
+  WEIR_ASSERT(!suspects_.lanes.empty());
+  const std::uint32_t index = suspects_.lanes.front();
+  suspects_.lanes.pop_front();
   if (!lanes_.contains(index) || lanes_[index].state != LaneState::kSuspect) {
     return false;  // it went with its partition
   }
   lanes_[index].current = pop_front(index);
   run(index, attempt, now);
-  suspect_ = attempt.run;
+  suspects_.run = attempt.run;
   return true;
 }
 
 void LaneShard::report_suspects() {
-  if (hold_ != 0 && running_ == 0) {
-    report_.quiet = std::exchange(hold_, 0);
+  if (suspects_.hold != 0 && running_ == 0) {
+    report_.quiet = std::exchange(suspects_.hold, 0);
   }
-  const bool is_running = suspect_.number != 0 && lanes_.contains(suspect_.lane) &&
-                          lanes_[suspect_.lane].run_number == suspect_.number;
-  if (turn_ != 0 && turns_given_ == 0 && !is_running) {
-    report_.ended_turn = std::exchange(turn_, 0);
+  const bool is_running = suspects_.run.number != 0 && lanes_.contains(suspects_.run.lane) &&
+                          lanes_[suspects_.run.lane].run_number == suspects_.run.number;
+  if (suspects_.turn != 0 && suspects_.turns_given == 0 && !is_running) {
+    report_.ended_turn = std::exchange(suspects_.turn, 0);
   }
 }
 
@@ -244,6 +297,7 @@ void LaneShard::wait(std::uint32_t index, Duration delay, MonotonicTime now) {
   push_front(index, lane.current);
   lane.current = kNone;
   lane.served = 0;
+  lane.pause = LanePause::kNoPause;
   if (delay <= Duration::zero()) {
     make_ready(index, false);
   } else {

@@ -33,7 +33,7 @@ void LaneShard::skip(std::uint32_t partition, std::uint32_t epoch, std::uint32_t
     }
     if (is_behind) {
       skip_behind_handler(index, seq + 1, now);
-    } else if (lane.state == LaneState::kWaiting || lane.state == LaneState::kSuspect) {
+    } else if (lane.is_in_backoff() || lane.state == LaneState::kSuspect) {
       if (lane.state == LaneState::kWaiting) {
         timers_.remove(index);
       }

@@ -37,7 +37,9 @@ struct ShardCommand {
     kSkip,
     kSkipBlocked,  // skips the records before `seq` that wait for a skipped record's handler
     kSpillHot,     // the session that holds more than half of the partition's bytes gives them back
-    kEndSpill,     // nothing of the session waits in the log any more
+    kSpillFloods,  // at most `seq` sessions for which the stash waits give their records back
+    kSpillLargeFloods,  // so do those that hold many of the partition's bytes
+    kEndSpill,          // nothing of the session waits in the log any more
     // SuspectTurns
     kHold,        // start nothing; report().quiet follows
     kRunSuspect,  // start one that waits to run alone; report().ended_turn follows

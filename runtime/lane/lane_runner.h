@@ -31,6 +31,9 @@ class LaneRunner final : LaneRuns {
   void finish(RunId run, Outcome outcome) override;
   void answer_letter(RunId letter, bool ok) override { scheduler_.answer_letter(letter, ok); }
   void throttle_partition_of(const Attempt& attempt) override { scheduler_.throttle(attempt); }
+  bool has_queued(RunId run, RecordFilter filter) override {
+    return scheduler_.has_queued(run, filter);
+  }
   MonotonicTime now() const override { return now_; }
 
   void report_success();

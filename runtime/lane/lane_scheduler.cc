@@ -107,6 +107,51 @@ void LaneScheduler::throttle(const Attempt& attempt) {
   shard_.throttle(attempt.partition, attempt.fence.epoch);
 }
 
+bool LaneScheduler::has_queued(RunId run, LaneRuns::RecordFilter filter) {
+  const MutexLock lock(mutex_);
+  while (!shard_.has_queued(run, filter)) {
+    if (inbox_.empty()) {
+      return false;
+    }
+    read_clock();
+    inbox_.deliver(kDeliveryRecords, now_);
+    start_ticking();  // the monitor passes on what this has caused
+  }
+  return true;
+}
+
+void LaneScheduler::interrupt(std::span<const std::uint32_t> partitions) {
+  {
+    const MutexLock lock(mutex_);
+    for (const std::uint32_t partition : partitions) {
+      shard_.interrupt(partition);
+    }
+    distribute();
+  }
+  outbox_.announce();
+}
+
+std::uint32_t LaneScheduler::interrupted(std::span<const std::uint32_t> partitions) const {
+  const MutexLock lock(mutex_);
+  std::uint32_t count = 0;
+  for (const std::uint32_t partition : partitions) {
+    count += shard_.interrupted(partition);
+  }
+  return count;
+}
+
+void LaneScheduler::proceed() {
+  const MutexLock lock(mutex_);
+  shard_.proceed();
+  summon_workers();
+  start_ticking();
+}
+
+Duration LaneScheduler::usual_duration() const {
+  const MutexLock lock(mutex_);
+  return runs_.usual_duration();
+}
+
 void LaneScheduler::fail(Error error) {
   const MutexLock lock(mutex_);
   if (!shard_.report().stop.has_value()) {
@@ -255,15 +300,18 @@ bool LaneScheduler::start_attempt(WorkerState& worker, Attempt& attempt) {
 
 void LaneScheduler::end_attempt(RunId run, Outcome outcome) {
   shard_.finish(run, std::move(outcome), now_);
-  if (const std::optional<std::uint32_t> number = runs_.end(run)) {
+  if (const std::optional<std::uint32_t> number = runs_.end(run, now_)) {
     --workers_[*number]->open_attempts;
   }
 }
 
 MonotonicTime LaneScheduler::finish(WorkerState& worker, RunId run, Outcome outcome) {
   const MutexLock lock(mutex_);
-  if (outcome.kind != Outcome::Kind::kOk) {
+  if (outcome.kind != Outcome::Kind::kOk || outcome.taken > 0) {
     read_clock();  // a backoff begins now, however long the handler took
+  }
+  if (outcome.taken > 0) {
+    shard_.end_turn(run);
   }
   end_attempt(run, std::move(outcome));
   worker.has_progress = true;

@@ -77,6 +77,12 @@ class LaneScheduler {
   void finish_external(RunId run, Outcome outcome);
   void answer_letter(RunId letter, bool ok);
   void throttle(const Attempt& attempt);
+  bool has_queued(RunId run, LaneRuns::RecordFilter filter);
+  // As those of LaneShard.
+  void interrupt(std::span<const std::uint32_t> partitions);
+  std::uint32_t interrupted(std::span<const std::uint32_t> partitions) const;
+  void proceed();
+  Duration usual_duration() const;
   void fail(Error error);
   void wake(WorkerState& worker);
   void wake_all();
@@ -169,11 +175,5 @@ class LaneScheduler {
   std::optional<MonotonicTime> tick_start_ WEIR_GUARDED_BY(mutex_);           // in real time
   std::int64_t tick_attempts_ WEIR_GUARDED_BY(mutex_) = 0;
 };
-
-// The earlier of two optional deadlines.
-inline std::optional<MonotonicTime> earlier_due(std::optional<MonotonicTime> a,
-                                                std::optional<MonotonicTime> b) {
-  return !a.has_value() || (b.has_value() && *b < *a) ? b : a;
-}
 
 }  // namespace weir::internal

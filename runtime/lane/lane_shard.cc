@@ -22,7 +22,15 @@ constexpr std::size_t kRecordAhead = 8;
 }  // namespace
 
 LaneShard::LaneShard(const LaneOptions& options, std::uint64_t seed)
-    : options_(options), rng_(seed), timers_(lanes_), running_max_(options.running_max) {}
+    : options_(options),
+      rng_(seed),
+      timers_(lanes_),
+      running_max_(options.running_max),
+      rates_(options.rate_max, options.tenant_rate_max) {
+  if (rates_.is_set()) {
+    options_.partition_quantum = UINT32_MAX;  // end_turn() gives each session one call
+  }
+}
 
 LaneShard::~LaneShard() {
   for (const Partition& partition : partitions_) {
@@ -80,20 +88,24 @@ void LaneShard::apply(std::span<const ShardCommand> commands, MonotonicTime now)
       case ShardCommand::Kind::kSpillHot:
         spill_hot(command.partition);
         break;
+      case ShardCommand::Kind::kSpillFloods:
+      case ShardCommand::Kind::kSpillLargeFloods:
+        spill_floods(command);
+        break;
       case ShardCommand::Kind::kEndSpill:
         end_spill(command.partition, command.id);
         break;
       case ShardCommand::Kind::kHold:
         running_max_ = 0;
-        hold_ = command.seq;
+        suspects_.hold = command.seq;
         break;
       case ShardCommand::Kind::kRunSuspect:
-        ++turns_given_;  // the one before may have been given up
-        turn_ = command.seq;
+        ++suspects_.turns_given;  // the one before may have been given up
+        suspects_.turn = command.seq;
         break;
       case ShardCommand::Kind::kGoOn:
         running_max_ = options_.running_max;
-        hold_ = 0;
+        suspects_.hold = 0;
         break;
       case ShardCommand::Kind::kAdmit:
         admit(command.partition, command.seq);
@@ -183,7 +195,8 @@ void LaneShard::prefetch(std::span<const Delivery> records, std::size_t at) cons
     if (index == kNone) [[unlikely]] {
       index = make_lane(record.partition, record.session, record.hash);
     }
-    if (options_.spills_hot && gives_back(index, record)) [[unlikely]] {
+    if (const bool may_spill = options_.spills_hot || lanes_[index].has(Lane::kSpilled);
+        may_spill && gives_back(index, record)) [[unlikely]] {
       continue;
     }
     const std::uint32_t node = nodes_.acquire();
@@ -196,7 +209,7 @@ void LaneShard::prefetch(std::span<const Delivery> records, std::size_t at) cons
                     .crashes = record.crashes};
     ++partition.records;
     const bool has_no_room = partition.stash_head != kNone || !has_room(lanes_[index]);
-    if (has_no_room && !options_.spills_hot) [[unlikely]] {
+    if (has_no_room && !options_.spills_hot && !record.is_refill) [[unlikely]] {
       stash(partition, record.partition, node);
     } else {
       append(index, node);
@@ -211,7 +224,9 @@ void LaneShard::append(std::uint32_t index, std::uint32_t node) {
   lane.tail = node;
   ++lane.length;
   overflow_ += lane.length > options_.lane_records_max ? 1U : 0U;
-  if (lane.state == LaneState::kIdle) {
+  if (options_.batch_wait > Duration::zero()) [[unlikely]] {
+    await_batch(index);
+  } else if (lane.state == LaneState::kIdle) {
     clear_evictable(index);
     make_ready(index, false);
   }
@@ -325,20 +340,41 @@ std::uint32_t LaneShard::next_ready() {
 }
 
 std::uint32_t LaneShard::startable(std::uint32_t count_max) const {
-  const std::uint32_t room = running_max_ - std::min(running_, running_max_);
+  const std::uint32_t room =
+      now_ < rates_.next_call() ? 0 : running_max_ - std::min(running_, running_max_);
   std::uint32_t ready = 0;
   for (std::uint32_t number = turn_head_; number != kNone && ready < count_max;
        number = partitions_[number].turn_next) {
     ready += partitions_[number].ready;
   }
-  const std::uint32_t suspects = running_ < options_.running_max ? turns_given_ : 0;
+  const std::uint32_t suspects = running_ < options_.running_max ? suspects_.turns_given : 0;
   return std::min(std::min(ready, room) + suspects, count_max);
 }
 
 void LaneShard::end_turn(RunId run) {
   if (run.number != 0 && lanes_.contains(run.lane) && lanes_[run.lane].run_number == run.number) {
     lanes_[run.lane].served = static_cast<std::uint8_t>(options_.lane_quantum - 1);
+    Partition& partition = partition_of(lanes_[run.lane]);
+    partition.credit = std::min(partition.credit, partition.ready);
   }
+}
+
+bool LaneShard::has_queued(RunId run, bool (*filter)(const RecordView&)) const {
+  if (run.number == 0 || !lanes_.contains(run.lane) || lanes_[run.lane].run_number != run.number) {
+    return false;
+  }
+  const Lane& lane = lanes_[run.lane];
+  const auto has_one_from = [&](std::uint32_t node) {
+    while (node != kNone && (nodes_[node].lane != run.lane || !filter(*nodes_[node].record))) {
+      node = nodes_[node].next;
+    }
+    return node != kNone;
+  };
+  const Partition& partition = partitions_[lane.partition];
+  // In a later epoch, the queue has the attempt's own record again.
+  return nodes_[lane.current].epoch == partition.epoch &&
+         (lane.has(Lane::kSpilled) || has_one_from(lane.head) ||
+          (lane.stashed > 0 && has_one_from(partition.stash_head)));
 }
 
 void LaneShard::throttle(std::uint32_t number, std::uint32_t epoch) {
@@ -355,7 +391,7 @@ void LaneShard::throttle(std::uint32_t number, std::uint32_t epoch) {
 bool LaneShard::withhold(std::uint32_t index) {
   const Lane& lane = lanes_[index];
   Partition& partition = partition_of(lane);
-  if (partition.admitted_end.has_value() &&
+  if (!partition.is_interrupted && partition.admitted_end.has_value() &&
       static_cast<std::int32_t>(nodes_[lane.head].seq - *partition.admitted_end) < 0) {
     return false;
   }
@@ -386,6 +422,8 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
   const Partition& partition = partition_of(lane);
   note_start(lane, node);
   lane.state = LaneState::kRunning;
+  lane.pause = LanePause::kNoPause;
+  lane.is_interrupted = false;
   run_number_ = run_number_ == UINT32_MAX ? 1 : run_number_ + 1;
   lane.run_number = run_number_;
   ++running_;
@@ -402,6 +440,13 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
              .record = node.record,
              .session = lane.session(),
              .fence = {partition.generation, partition.epoch}};
+  if (rates_.is_set()) [[unlikely]] {
+    rates_.count_call(now);
+    end_turn(attempt.run);
+  }
+  if (options_.batch_records_max > 1) [[unlikely]] {
+    begin_batch(index, attempt);
+  }
   if (partition.stash_head != kNone) [[unlikely]] {
     drain_stash(lane.partition);  // a running lane may hold more
   }
@@ -409,19 +454,20 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
 
 // The failure paths that this and finish() call are noinline, or flatten would copy all of them.
 [[gnu::flatten]] bool LaneShard::start(Attempt& attempt, MonotonicTime now) {
-  if (turns_given_ > 0 && start_suspect(attempt, now)) [[unlikely]] {
+  if (suspects_.turns_given > 0 && start_suspect(attempt, now)) [[unlikely]] {
     return true;
   }
-  while (running_ < running_max_) {
+  now_ = now;
+  while (running_ < running_max_ && now >= rates_.next_call()) {
     const std::uint32_t index = next_ready();
     if (index == kNone) {
       return false;
     }
     Lane& lane = lanes_[index];
-    if (partition_of(lane).is_throttled && withhold(index)) [[unlikely]] {
-      continue;
-    }
-    if (nodes_[lane.head].crashes > 0 && !admit_suspect(index, now)) [[unlikely]] {
+    const Partition& partition = partition_of(lane);
+    const bool may_wait = partition.is_throttled || partition.is_interrupted ||
+                          lane.is_interrupted || rates_.is_set() || nodes_[lane.head].crashes > 0;
+    if (may_wait && !may_call(index, now)) [[unlikely]] {
       continue;
     }
     lane.current = pop_front(index);
@@ -447,12 +493,19 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
   if (running_slots_ != nullptr) {
     running_slots_->end(lane.running_slot);
   }
+  if (outcome.quarantine == Outcome::Quarantine::kDropped && run.number == run_number_) {
+    rates_.uncount_last_call();  // no handler ran
+  }
+  if (lane.has_batch) [[unlikely]] {
+    end_batch(run.lane, outcome);
+  }
   if (nodes_[lane.current].epoch != partition_of(lane).epoch) [[unlikely]] {
     finish_detached(run.lane, std::move(outcome));
     return;
   }
   WEIR_ASSERT(running_ > 0);
   --running_;
+  partition_of(lane).interrupted -= static_cast<std::uint32_t>(lane.is_interrupted);
   if (lane.has(Lane::kTimed)) {
     stop_handler_timer(run.lane);
   }
@@ -534,6 +587,9 @@ void LaneShard::complete(std::uint32_t index, std::uint32_t node, Fate fate) {
   Lane& lane = lanes_[index];
   if (is_terminal(fate)) {
     lane.ended_seq = nodes_[node].seq;
+    if (lane.unproven > 0) [[unlikely]] {
+      --lane.unproven;
+    }
   }
   push_completion(lane, nodes_[node], fate, true);
   release_node(partition_of(lane), node);

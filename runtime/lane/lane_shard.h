@@ -6,6 +6,7 @@
 #include "runtime/lane/lane_outage.h"
 #include "runtime/lane/lane_survey.h"
 #include "runtime/lane/lane_table.h"
+#include "runtime/lane/rate_limits.h"
 #include "runtime/lane/running_records.h"
 #include "runtime/lane/timer_wheel.h"
 
@@ -17,8 +18,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <span>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -43,6 +46,12 @@ struct LaneOptions {
   std::uint32_t partition_quantum = 64;  // records of a partition before the next one's turn
   // A lane whose handler is running may also use backoff_records_max.
   bool extends_running_lanes = false;
+  // As in SessionOptions.
+  double rate_max = 0;
+  double tenant_rate_max = 0;
+  std::function<std::string(ByteView)> tenant_of = {};
+  std::uint32_t batch_records_max = 1;
+  Duration batch_wait{};
 };
 
 struct ShardCounters {
@@ -107,8 +116,11 @@ class LaneShard {
   bool start(Attempt& attempt, MonotonicTime now);
   // How many lanes start() could take now, counting to at most `count_max`.
   std::uint32_t startable(std::uint32_t count_max) const;
-  // After this attempt its lane goes to the tail, even if its quantum is not used up.
+  // After this attempt its lane goes to the tail, even if its quantum is not used up, and its
+  // partition's turn ends when the other ready lanes have had theirs.
   void end_turn(RunId run);
+  // As LaneRuns::has_queued().
+  bool has_queued(RunId run, bool (*filter)(const RecordView&)) const;
   // Starts no more records of the partition until the dispatcher answers report().throttled.
   void throttle(std::uint32_t number, std::uint32_t epoch);
   // The attempt's outcome, from the handler or later. A second one for the same run is ignored and
@@ -121,6 +133,14 @@ class LaneShard {
   // Due timers and idle lanes.
   void advance(MonotonicTime now);
   std::optional<MonotonicTime> next_due() const;
+
+  // Asks the partition's handlers to stop, and starts no others before proceed() or its next epoch.
+  void interrupt(std::uint32_t number);
+  // How many of those handlers are still running.
+  std::uint32_t interrupted(std::uint32_t number) const {
+    return number < partitions_.size() ? partitions_[number].interrupted : 0;
+  }
+  void proceed();
 
   enum class Drain {
     kRunning,  // what runs may end, what waits is the next owner's
@@ -194,6 +214,20 @@ class LaneShard {
     bool is_throttled = false;
     std::optional<std::uint32_t> admitted_end;  // while throttled, records before it may start
     std::vector<std::uint32_t> withheld;        // ready lanes whose first record is not admitted
+    bool is_interrupted = false;
+    std::uint32_t interrupted = 0;  // running handlers
+  };
+  // The records after a lane's current one that its attempt may read. They are not in its queue.
+  struct Batch {
+    std::vector<std::uint32_t> nodes;
+    std::vector<const RecordView*> records;
+  };
+  struct Suspects {
+    std::uint32_t turns_given = 0;    // and not taken yet
+    std::uint32_t turn = 0;           // number of the last one; 0: it is over
+    RunId run;                        // that took it
+    std::deque<std::uint32_t> lanes;  // in kSuspect; some may have gone since
+    std::uint32_t hold = 0;           // number of the one that is not answered yet; 0: none
   };
   struct Failure {
     MonotonicTime first{};
@@ -205,6 +239,7 @@ class LaneShard {
     // Attempts and time up to the last failure in an outage do not count towards the limits.
     std::uint32_t excused = 0;
     MonotonicTime counted_since{};
+    MonotonicTime counted_until = MonotonicTime::max();  // nor does the time to the next failure
     std::optional<std::uint64_t> successes;  // OutageDetector's, at the last counted retry
     // While the lane is blocked: queued records before this one are skipped.
     std::optional<std::uint32_t> skip_end;
@@ -228,7 +263,7 @@ class LaneShard {
   void drain_stash(std::uint32_t number);
   void make_ready(std::uint32_t index, bool at_front);
   std::uint32_t next_ready();
-  // True: the ready lane of a throttled partition was set aside.
+  // True: the ready lane of a throttled or interrupted partition was set aside.
   bool withhold(std::uint32_t index);
   // nullopt ends the throttling.
   void admit(std::uint32_t number, std::optional<std::uint32_t> end);
@@ -249,6 +284,18 @@ class LaneShard {
   void add_waiting_depths(LaneDepths& depths, std::size_t left) const;
   ActiveRecord active_record(std::uint32_t index, RecordState state, MonotonicTime since) const;
 
+  // lane_pacing.cc
+  void pause(std::uint32_t index, LanePause reason, MonotonicTime until);
+  void end_pause(std::uint32_t index);
+  // False: the ready lane must not start now, and was set aside.
+  bool may_call(std::uint32_t index, MonotonicTime now);
+  void wake_tenants(MonotonicTime now);
+  // A record has joined the lane's queue.
+  void await_batch(std::uint32_t index);
+  void begin_batch(std::uint32_t index, Attempt& attempt);
+  // Leaves the lane with one current record, and `outcome` as what applies to that.
+  void end_batch(std::uint32_t index, Outcome& outcome);
+
   // lane_failure.cc
   void stop_handler_timer(std::uint32_t index);
   void finish_skipped(std::uint32_t index, Outcome outcome);
@@ -258,6 +305,10 @@ class LaneShard {
   void retry(std::uint32_t index, Outcome outcome, MonotonicTime now);
   // Returns whether the counted failure of the lane's current record exhausts its retries.
   bool count_failure(std::uint32_t index, MonotonicTime now);
+  // Whether the outcome is a wait that the service asked for, and the record may still wait.
+  bool is_requested_wait(std::uint32_t index, const Outcome& outcome) const;
+  void excuse_failure(std::uint32_t index);
+  void report_wait(const Failure& entry, MonotonicTime now);
   void report_outage(const Status& cause, MonotonicTime now);
   void continue_replay(std::uint32_t index, MonotonicTime now);
   // True: the partition is being handed over, and the lane's current record was given up.
@@ -292,12 +343,16 @@ class LaneShard {
   // Asks for more records of a spilled session when its queue has come to the mark.
   void check_hunger(const Lane& lane);
   void spill_hot(std::uint32_t number);
+  // Requires: the stash is not empty. Returns kNone if no lane is a flood.
+  std::uint32_t find_flood(const Partition& partition) const;
+  void spill_floods(const ShardCommand& command);
   void spill_queue(std::uint32_t index);
   void end_spill(std::uint32_t number, std::uint64_t hash);
 
   // lane_drain.cc
+  void warn_if_skipped(const Lane& lane);
   void discard_stash(std::uint32_t number);
-  void discard_stashed(std::uint32_t index);
+  void discard_stashed(std::uint32_t index, Fate fate);
   void discard_queue(std::uint32_t index);
   void discard_lane(std::uint32_t index);
   void check_drained(std::uint32_t number);
@@ -319,12 +374,11 @@ class LaneShard {
   std::size_t evictable_ = 0;
   RunningSlots* running_slots_ = nullptr;
   std::uint32_t running_ = 0;
-  std::uint32_t running_max_;           // 0 while others run alone
-  std::uint32_t turns_given_ = 0;       // to suspects, and not taken yet
-  std::uint32_t turn_ = 0;              // number of the last one; 0: it is over
-  RunId suspect_;                       // that took it
-  std::deque<std::uint32_t> suspects_;  // lanes in kSuspect; some may have gone since
-  std::uint32_t hold_ = 0;              // number of the one that is not answered yet; 0: none
+  std::uint32_t running_max_;  // 0 while others run alone
+  Suspects suspects_;
+  RateLimits rates_;
+  std::unordered_map<std::uint32_t, Batch> batches_;  // by lane
+  MonotonicTime next_wait_report_ = MonotonicTime::min();
   std::uint32_t run_number_ = 0;
   std::uint32_t quarantined_ = 0;
   OutageDetector outage_;
@@ -338,5 +392,11 @@ class LaneShard {
   std::vector<RunId> cancels_;
   ShardCounters counters_;
 };
+
+// The earlier of two optional deadlines.
+inline std::optional<MonotonicTime> earlier_due(std::optional<MonotonicTime> a,
+                                                std::optional<MonotonicTime> b) {
+  return !a.has_value() || (b.has_value() && *b < *a) ? b : a;
+}
 
 }  // namespace weir::internal

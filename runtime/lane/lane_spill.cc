@@ -5,6 +5,12 @@
 // Hot sessions, whose waiting records are left to the log.
 
 namespace weir::internal {
+namespace {
+
+// A session with a smaller share is part of a general backlog, which spilling would not shorten.
+constexpr std::uint64_t kFloodShare = 32;
+
+}  // namespace
 
 bool LaneShard::gives_back(std::uint32_t index, const Delivery& record) {
   Lane& lane = lanes_[index];
@@ -23,6 +29,10 @@ bool LaneShard::gives_back(std::uint32_t index, const Delivery& record) {
 }
 
 void LaneShard::check_hunger(const Lane& lane) {
+  // A failing batch returns to the lane, which would grow with every retry. See forget_failure().
+  if (options_.batch_records_max > 1 && lane.has(Lane::kFailing)) {
+    return;
+  }
   if (lane.length == options_.lane_records_max / 4 || lane.length == 0) {
     report_.hungry.push_back({lane.partition, partitions_[lane.partition].epoch, lane.hash});
   }
@@ -54,6 +64,51 @@ void LaneShard::spill_hot(std::uint32_t number) {
   }
 }
 
+std::uint32_t LaneShard::find_flood(const Partition& partition) const {
+  const auto is_flood = [&](std::uint32_t index) {
+    return lanes_[index].length * kFloodShare > partition.records - partition.stash_count;
+  };
+  std::uint32_t index = nodes_[partition.stash_head].lane;
+  if (!is_flood(index)) {  // it may only seem small beside a flood that is in memory
+    index = partition.lanes;
+    while (index != kNone && (lanes_[index].has(Lane::kSpilled) || !is_flood(index))) {
+      index = lanes_[index].partition_next;
+    }
+  }
+  return index;
+}
+
+void LaneShard::spill_floods(const ShardCommand& command) {
+  const Partition& partition = partitions_[command.partition];
+  std::uint32_t left = partition.is_open && !partition.is_draining ? command.seq : 0;
+  for (; left > 0 && partition.stash_head != kNone; --left) {
+    const std::uint32_t index = find_flood(partition);
+    if (index == kNone) {
+      break;
+    }
+    spill_queue(index);
+  }
+  if (command.kind != ShardCommand::Kind::kSpillLargeFloods) {
+    return;
+  }
+  // An estimate, because a partition can hold millions of records.
+  const auto bytes_in = [this](const Lane& lane) {
+    return lane.length == 0 ? 0 : lane.length * bytes_of(*nodes_[lane.tail].record);
+  };
+  std::uint64_t total = 0;
+  for (std::uint32_t index = partition.lanes; index != kNone;
+       index = lanes_[index].partition_next) {
+    total += bytes_in(lanes_[index]);
+  }
+  for (std::uint32_t index = partition.lanes; index != kNone && left > 0;
+       index = lanes_[index].partition_next) {
+    if (!lanes_[index].has(Lane::kSpilled) && bytes_in(lanes_[index]) * kFloodShare > total) {
+      spill_queue(index);
+      --left;
+    }
+  }
+}
+
 void LaneShard::spill_queue(std::uint32_t index) {
   Lane& lane = lanes_[index];
   Partition& partition = partitions_[lane.partition];
@@ -61,7 +116,7 @@ void LaneShard::spill_queue(std::uint32_t index) {
   const bool keeps_head = lane.current == kNone || skips_head(index);
   const std::uint32_t last = keeps_head ? lane.head : kNone;
   std::uint32_t node = keeps_head ? nodes_[lane.head].next : lane.head;
-  if (node == kNone) {
+  if (node == kNone && lane.stashed == 0) {
     return;
   }
   if (lane.length > options_.lane_records_max) {
@@ -82,6 +137,7 @@ void LaneShard::spill_queue(std::uint32_t index) {
     lane.head = kNone;
   }
   lane.length = keeps_head ? 1 : 0;
+  discard_stashed(index, Fate::kSpilled);
   report_.hungry.push_back({lane.partition, partition.epoch, lane.hash});
 }
 

@@ -21,7 +21,7 @@ ActiveRecord LaneShard::active_record(std::uint32_t index, RecordState state,
                       .failures = node.failures,
                       .behind = lane.length + lane.stashed - (is_in_queue ? 1U : 0U),
                       .cause = {}};
-  if (lane.state == LaneState::kWaiting || lane.state == LaneState::kLetterWait) {
+  if (lane.is_in_backoff() || lane.state == LaneState::kLetterWait) {
     record.retry_at = lane.due;
   }
   const auto failure = failures_.find(index);
@@ -71,7 +71,8 @@ void LaneShard::add_waiting_depths(LaneDepths& depths, std::size_t left) const {
       --left;
     }
   };
-  for (auto suspect = suspects_.begin(); suspect != suspects_.end() && left > 0; ++suspect) {
+  for (auto suspect = suspects_.lanes.begin(); suspect != suspects_.lanes.end() && left > 0;
+       ++suspect) {
     if (lanes_.contains(*suspect)) {
       add_once(*suspect, LaneState::kSuspect);
     }

@@ -3,12 +3,14 @@
 #include <weir/runtime/lanes.h>
 #include <weir/runtime/session_report.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 // What a worker says of its lanes when somebody asks.
@@ -35,14 +37,20 @@ class OpenRuns {
                                                                : std::nullopt;
   }
   // Returns worker_of(run).
-  std::optional<std::uint32_t> end(RunId run) {
+  std::optional<std::uint32_t> end(RunId run, MonotonicTime now) {
     const std::optional<std::uint32_t> worker = worker_of(run);
-    if (run == last_.run) {
-      last_.run = {};
-    } else if (worker.has_value()) {
-      earlier_.erase(run.lane);
+    if (worker.has_value()) {
+      const Run ended =
+          run == last_.run ? std::exchange(last_, {}) : earlier_.extract(run.lane).mapped();
+      durations_[ended_++ % durations_.size()] = now - ended.since;
     }
     return worker;
+  }
+  // The median duration of the last attempts; zero if there were few.
+  Duration usual_duration() const {
+    auto sorted = durations_;
+    std::ranges::sort(sorted);
+    return sorted[sorted.size() / 2];
   }
   // Calls `visit(lane, since)`.
   template <class Visit>
@@ -63,6 +71,8 @@ class OpenRuns {
   };
   Run last_;
   std::unordered_map<std::uint32_t, Run> earlier_;  // by lane
+  std::array<Duration, 16> durations_{};
+  std::size_t ended_ = 0;
 };
 
 // A record that runs, has failed, or is on its way to the dead-letter topic. All others wait for

@@ -85,6 +85,9 @@ void LaneShard::advance(MonotonicTime now) {
       make_ready(index, false);
     }
   });
+  if (rates_.has_tenants()) {
+    wake_tenants(now);
+  }
   evict_idle();
   if (outage_reported_.has_value() && !outage_.are_many(retrying_)) [[unlikely]] {
     outage_reported_.reset();
@@ -98,7 +101,10 @@ void LaneShard::advance(MonotonicTime now) {
 }
 
 std::optional<MonotonicTime> LaneShard::next_due() const {
-  std::optional<MonotonicTime> due = timers_.next_due();
+  std::optional<MonotonicTime> due = earlier_due(timers_.next_due(), rates_.next_due());
+  if (turn_head_ != kNone && now_ < rates_.next_call()) {
+    due = earlier_due(due, rates_.next_call());
+  }
   // advance() left an idle lane in front, or none.
   if (!idle_queue_.empty() && lanes_.contains(idle_queue_.front())) {
     const Lane& lane = lanes_[idle_queue_.front()];

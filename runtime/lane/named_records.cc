@@ -1,5 +1,7 @@
 #include "runtime/lane/named_records.h"
 
+#include "runtime/lane/lane_map_window.h"
+
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/finished_records.h>
 
@@ -10,16 +12,13 @@ namespace weir::internal {
 
 namespace {
 
-// As many as a map by offsets has: none that was there before is longer.
-constexpr std::size_t kUnfinishedMax = 8'192;
-
 LaneMap by_offsets(const LaneMap& sessions, const CommitTracker& tracker) {
   LaneMap map{.base = sessions.base, .last = sessions.last, .attempts = sessions.attempts};
   tracker.for_each_unfinished([&](std::uint64_t, Offset offset, std::uint64_t) {
     if (offset > map.last) {
       return false;
     }
-    if (map.unfinished.size() == kUnfinishedMax) {
+    if (map.unfinished.size() == kMappedRecordsMax) {
       map.last = offset.plus(-1);
       return false;
     }

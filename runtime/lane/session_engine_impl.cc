@@ -45,6 +45,7 @@ DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t po
           .refill_records = std::max(1U, options.lane_records_max / 2),
           .writes_lane_map = options.writes_lane_map,
           .lane_map_bytes_max = lane_map_bytes_max,
+          .keeps_batches_whole = options.batch_records_max > 1 && lane_map_bytes_max > 0,
           .extractor = options.extractor_id,
           .commit_interval = options.commit_interval,
           .commit_records = options.commit_records_max,
@@ -52,7 +53,7 @@ DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t po
           .has_gap_guard = options.has_gap_guard};
 }
 
-LaneOptions lane_options(const SessionOptions& options) {
+LaneOptions lane_options(const SessionOptions& options, const SessionEngine::TenantOf& tenant_of) {
   LaneOptions lanes;
   lanes.retry = options.retry;
   lanes.lane_records_max = options.lane_records_max;
@@ -66,6 +67,11 @@ LaneOptions lane_options(const SessionOptions& options) {
   lanes.handler_timeout = options.handler_timeout;
   lanes.crashes_max = options.crashes_max;
   lanes.spills_hot = options.hot == HotSession::kSpill;
+  lanes.rate_max = options.rate_max;
+  lanes.tenant_rate_max = options.tenant_rate_max;
+  lanes.tenant_of = tenant_of;
+  lanes.batch_records_max = options.batch_records_max;
+  lanes.batch_wait = options.batch_wait;
   return lanes;
 }
 
@@ -80,7 +86,7 @@ SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
       dispatcher_(dispatch_options(options, pool_count(), parts_.lane_map_bytes_max)),
       desk_(*parts_.clock) {
   open_running_records();
-  if (options.hot == HotSession::kSpill) {
+  if (options.hot != HotSession::kPause && parts_.spill_source != nullptr && parts_.log_start) {
     spill_reader_.emplace(*parts_.spill_source, parts_.log_start, kRefillBytesMax);
   }
   pools_.reserve(pool_count());
@@ -92,7 +98,7 @@ SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
 std::unique_ptr<LanePool> SessionEngineImpl::make_pool(std::uint32_t number) {
   const bool is_shared = parts_.make_writer != nullptr;
   const PoolOptions pool{
-      .lanes = lane_options(options_),
+      .lanes = lane_options(options_, parts_.tenant_of),
       .seed = options_.seed + number,
       .workers_min = is_shared ? options_.workers : 1,
       .workers_max = is_shared ? session_workers_max(options_) : 1,
@@ -389,6 +395,9 @@ SessionEngineImpl::WrittenCommit SessionEngineImpl::write_commit() {
 
 void SessionEngineImpl::release(std::uint32_t number) {
   dispatcher_.release(number);
+  if (spill_reader_.has_value()) {
+    spill_reader_->cancel(number);
+  }
   set_paused(number, false);
   if (parts_.on_released) {
     parts_.on_released(number);
@@ -501,6 +510,9 @@ Status SessionEngineImpl::run_once(Duration timeout) {
   follow_failing_peers();
   WEIR_TRY(step_commit());
   WEIR_TRY_ASSIGN(const bool has_spilled, read_spilled());
+  if (watch_floods()) {
+    timeout = std::min(timeout, FloodWatch::kInterval);
+  }
   apply_pauses();
   const Duration wait = has_worked || has_spilled ? Duration::zero() : poll_timeout(timeout);
   if (assignment_.empty()) {
@@ -573,6 +585,10 @@ Result<std::unique_ptr<SessionEngine>> SessionEngine::open(const SessionOptions&
   if (options.workers_max > options.workers && !parts.make_writer) {
     return Error(Errc::kInvalidConfig,
                  "session.workers.max needs a pool of workers: set Parts::make_writer");
+  }
+  if (options.rate_max + options.tenant_rate_max > 0 && options.workers > 1 && !parts.make_writer) {
+    return Error(Errc::kInvalidConfig,
+                 "a rate limit needs a pool of workers: set Parts::make_writer");
   }
   auto engine = std::make_unique<internal::SessionEngineImpl>(options, std::move(parts));
   WEIR_TRY(engine->start(std::move(topics)));

@@ -29,6 +29,12 @@ struct PartitionWatch {
   Duration paused_time{};  // before that
 };
 
+struct CloseDeadlines {
+  std::atomic<MonotonicTime> serving{MonotonicTime::max()};  // of sessions beside a long call
+  std::atomic<MonotonicTime> handlers{MonotonicTime::max()};
+  std::atomic<MonotonicTime> all{MonotonicTime::max()};
+};
+
 // The driver around Dispatcher and LanePools.
 //
 // A commit is in three steps, so that no poll waits for a disk: a snapshot; every pool flushes
@@ -99,9 +105,20 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Status claim_given_up();
   // Ends the epoch of a partition and says so.
   void release(std::uint32_t number);
-  // Drains and commits `numbers` within `limit` and the deadline of a close, and gives them up.
-  // Requires: they are assigned.
-  Status hand_over(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain, Duration limit);
+  // Drains and commits `numbers` within `limit` from `began` and the deadline of a close, and
+  // gives them up.
+  Status hand_over(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
+                   MonotonicTime began, Duration limit);
+  // Serves the other sessions of `leaving` until no long call runs there, so that the drain that
+  // follows is short. It leaves the last calls half of `limit` (docs/adr/0058).
+  void outlast_long_calls(const std::function<std::vector<std::uint32_t>()>& leaving,
+                          Duration limit);
+  // For a message, the longest-running first.
+  std::string running_sessions(std::span<const std::uint32_t> numbers);
+  // Warns once, at `due`.
+  void explain_wait(std::span<const std::uint32_t> numbers, MonotonicTime& due);
+  // Returns how many interrupted handlers still run at `deadline`; 0 after an error.
+  std::uint32_t await_interrupted(std::span<const std::uint32_t> numbers, MonotonicTime deadline);
   void await_drain(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
                    MonotonicTime deadline);
   void give_up(std::span<const std::uint32_t> numbers);  // the same, within `drain_max`
@@ -119,6 +136,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Status take_block(RecordBlock& block, MonotonicTime time);
   Result<std::vector<NullableBytes>> sessions_of(const RecordBlock& block,
                                                  const TopicPartition& partition) const;
+  // As Dispatcher::watch_floods().
+  bool watch_floods();
   // One step of reading records of hot sessions again. True: more is to do.
   Result<bool> read_spilled();
   // How long a poll may wait: not at all when a worker has reported meanwhile.
@@ -210,9 +229,7 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   bool is_in_callback_ = false;
 
   ReportDesk desk_;
-  // The deadlines of a close: for its handlers and for everything. Written under mutex_.
-  std::atomic<MonotonicTime> drain_by_{MonotonicTime::max()};
-  std::atomic<MonotonicTime> close_by_{MonotonicTime::max()};
+  CloseDeadlines close_by_;                // written under mutex_
   std::atomic<bool> wants_wakeup_{false};  // the polling thread may be in a poll
   Mutex mutex_;
   CondVar condition_;

@@ -17,7 +17,7 @@ constexpr Duration kRestoreSlice = std::chrono::milliseconds(10);
 }  // namespace
 
 void SessionEngineImpl::on_assigned(std::span<const TopicPartition> partitions) {
-  if (is_closed_) {
+  if (is_closed_ && !dispatcher_.has_open_partition()) {
     return;  // leaves at once
   }
   const std::int32_t generation = parts_.group->metadata().generation;

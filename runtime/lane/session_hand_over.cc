@@ -1,3 +1,4 @@
+#include "runtime/lane/hand_over_time.h"
 #include "runtime/lane/session_engine_impl.h"
 
 #include <weir/runtime/json_text.h>
@@ -20,18 +21,17 @@ namespace {
 constexpr Duration kLookAgain = std::chrono::milliseconds(10);
 // A drain that takes longer no longer delays commits and fetches.
 constexpr Duration kShortDrain = std::chrono::milliseconds(20);
-constexpr Duration kLastCommitMax = std::chrono::seconds(5);
+// Other sessions wait so long for running handlers, or longer if most calls take longer.
+constexpr Duration kInterruptionMin = std::chrono::seconds(1);
+constexpr Duration kUnexplainedWaitMax = std::chrono::seconds(10);
+// Then the handover proceeds although long calls keep starting.
+constexpr int kInterruptionsMax = 3;
+// The long wait is for handlers, not for a log that is unreachable.
+constexpr Duration kLastCommitRetriesMax = std::chrono::minutes(1);
 // Between attempts at the last commit.
 constexpr Duration kCommitAgainMin = std::chrono::milliseconds(10);
 constexpr Duration kCommitAgainMax = std::chrono::milliseconds(500);
 constexpr int kCommitsWithoutThreadsMax = 16;
-// A deadline that can be computed.
-constexpr Duration kWaitMax = std::chrono::hours(24 * 365);
-
-// The last commit has its own part of the time, or handlers that do not end would take it all.
-Duration drain_share_of(Duration hand_over) {
-  return hand_over - std::min(kLastCommitMax, hand_over / 5);
-}
 
 // A callback of the group: what it waits for may not poll the group again.
 class CallbackScope {
@@ -53,8 +53,7 @@ constexpr std::size_t kBlockedSearchedMax = 100'000;
 constexpr std::size_t kBlockedNamedMax = 10;
 constexpr std::size_t kBlockedNameBytesMax = 100;
 
-void log_blocked_sessions(std::span<const StuckRecord> unfinished, std::size_t partitions,
-                          bool is_closing) {
+std::string name_running_sessions(std::span<const StuckRecord> unfinished) {
   std::string names;
   std::size_t count = 0;
   for (const StuckRecord& record : unfinished) {
@@ -68,7 +67,11 @@ void log_blocked_sessions(std::span<const StuckRecord> unfinished, std::size_t p
   if (count > kBlockedNamedMax) {
     names += fmt::format(" and {} more", count - kBlockedNamedMax);
   }
-  if (is_closing && count > 0) {
+  return names;
+}
+
+void log_blocked_sessions(const std::string& names, std::size_t partitions, bool is_closing) {
+  if (is_closing && !names.empty()) {
     WEIR_ERROR(
         "handlers are still running at the deadline, in sessions {}: the next owner may run their "
         "records concurrently, and closing waits for those that block a thread; make them return "
@@ -78,7 +81,7 @@ void log_blocked_sessions(std::span<const StuckRecord> unfinished, std::size_t p
     WEIR_WARN(
         "{} partitions are revoked while handlers are still running: the next owner may run "
         "their records concurrently; raise session.rebalance.drain.max.ms{}{}",
-        partitions, count > 0 ? "; sessions: " : "", names);
+        partitions, names.empty() ? "" : "; sessions: ", names);
   }
 }
 
@@ -152,8 +155,10 @@ void SessionEngineImpl::on_revoked(std::span<const TopicPartition> partitions) {
 
 // What is not committed here is repeated: the next owner starts at the commit before.
 void SessionEngineImpl::give_up(std::span<const std::uint32_t> numbers) {
-  const Status status = hand_over(numbers, Dispatcher::Drain::kRunning,
-                                  is_closed_ ? kWaitMax : session_hand_over_max(options_));
+  const MonotonicTime began = now();
+  const Duration limit = is_closed_ ? kHandOverMax : session_hand_over_max(options_);
+  outlast_long_calls([&] { return std::vector(numbers.begin(), numbers.end()); }, limit);
+  const Status status = hand_over(numbers, Dispatcher::Drain::kRunning, began, limit);
   if (!status.ok()) {
     WEIR_WARN(
         "partitions were revoked without a final commit; uncommitted records will be reprocessed, "
@@ -207,7 +212,7 @@ bool SessionEngineImpl::exchange_until(MonotonicTime deadline, IsDone is_done) {
     if (is_done()) {
       return true;
     }
-    if (now() >= std::min(deadline, close_by_.load())) {
+    if (now() >= std::min(deadline, close_by_.all.load())) {
       return false;
     }
     if (has_worked) {
@@ -226,8 +231,10 @@ bool SessionEngineImpl::exchange_until(MonotonicTime deadline, IsDone is_done) {
 Status SessionEngineImpl::work_while_draining() {
   WEIR_TRY(step_commit());
   WEIR_TRY(step_starts().status());
+  WEIR_TRY(parts_.while_draining ? parts_.while_draining() : Status());
+  watch_floods();
   apply_pauses();
-  if (!is_closed_ && poll_failure_.ok() && !assignment_.empty()) {
+  if (dispatcher_.has_open_partition() && poll_failure_.ok()) {
     WEIR_TRY(read_spilled().status());
     WEIR_TRY(poll_records(Duration::zero()));
     send_messages();
@@ -259,7 +266,7 @@ Status SessionEngineImpl::commit_last(std::span<const std::uint32_t> numbers,
     }
     WrittenCommit written = write_commit();
     // Without threads no time passes here.
-    const bool is_last = now() >= std::min(deadline, close_by_.load()) ||
+    const bool is_last = now() >= std::min(deadline, close_by_.all.load()) ||
                          (!options_.has_threads && attempts == kCommitsWithoutThreadsMax);
     if (written.status.ok() || !written.is_worth_repeating || is_last) {
       return std::move(written.status);
@@ -269,19 +276,95 @@ Status SessionEngineImpl::commit_last(std::span<const std::uint32_t> numbers,
   }
 }
 
+std::string SessionEngineImpl::running_sessions(std::span<const std::uint32_t> numbers) {
+  std::vector<StuckRecord> unfinished = stuck(kBlockedSearchedMax);
+  std::erase_if(unfinished, [&](const StuckRecord& record) {
+    return std::ranges::find(numbers, number_of(record.partition)) == numbers.end();
+  });
+  std::ranges::stable_sort(unfinished, std::greater(), &StuckRecord::state_age);
+  return name_running_sessions(unfinished);
+}
+
+void SessionEngineImpl::explain_wait(std::span<const std::uint32_t> numbers, MonotonicTime& due) {
+  if (now() >= due) {
+    due = MonotonicTime::max();
+    WEIR_WARN(
+        "a stop or a rebalance waits for running handlers, for up to "
+        "session.rebalance.drain.max.ms; if you end the process with a second signal, their calls "
+        "are repeated group={} sessions={}",
+        parts_.group->metadata().group_id, running_sessions(numbers));
+  }
+}
+
+std::uint32_t SessionEngineImpl::await_interrupted(std::span<const std::uint32_t> numbers,
+                                                   MonotonicTime deadline) {
+  const MonotonicTime began = now();
+  std::uint32_t running = 0;
+  MonotonicTime explain_at = began + kUnexplainedWaitMax;
+  exchange_until(deadline, [&] {
+    explain_wait(numbers, explain_at);
+    if (callback_error_.ok() && now() - began >= kShortDrain) {
+      callback_error_ = keep_first(work_while_draining());
+    }
+    running = 0;
+    if (callback_error_.ok() && flush_failure_.ok() && poll_failure_.ok() &&
+        !dispatcher_.stop_cause().has_value() && now() < close_by_.serving.load()) {
+      for (const auto& pool : pools_) {
+        running += pool->scheduler().interrupted(numbers);
+      }
+    }
+    return running == 0;
+  });
+  return running;
+}
+
+void SessionEngineImpl::outlast_long_calls(
+    const std::function<std::vector<std::uint32_t>()>& leaving, Duration limit) {
+  // The next owner would repeat whatever the last commit cannot name as finished.
+  if (!options_.has_threads || !options_.writes_lane_map || parts_.commits_only_prefix) {
+    return;
+  }
+  const MonotonicTime deadline = now() + drain_share_of(limit) / 2;
+  const Duration interruption =
+      std::max(kInterruptionMin, pools_.front()->scheduler().usual_duration() * 3 / 2);
+  for (int round = 0; round < kInterruptionsMax; ++round) {
+    const std::vector<std::uint32_t> numbers = leaving();
+    for (const auto& pool : pools_) {
+      pool->scheduler().interrupt(numbers);
+    }
+    const std::uint32_t running =
+        await_interrupted(numbers, std::min(deadline, now() + interruption));
+    if (running == 0 || now() >= deadline) {
+      return;
+    }
+    WEIR_INFO(
+        "keeping partitions until their handlers return, for up to "
+        "session.rebalance.drain.max.ms; other sessions continue group={} handlers={}",
+        parts_.group->metadata().group_id, running);
+    for (const auto& pool : pools_) {
+      pool->scheduler().proceed();
+    }
+    await_interrupted(numbers, deadline);
+  }
+}
+
 void SessionEngineImpl::await_drain(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
                                     MonotonicTime deadline) {
   // The gate first: nothing new begins while anything is waited for.
   for (const std::uint32_t number : numbers) {
-    dispatcher_.drain(number, drain);
+    if (dispatcher_.is_assigned(number)) {
+      dispatcher_.drain(number, drain);
+    }
   }
   const auto have_drained = [&] {
     return std::all_of(numbers.begin(), numbers.end(),
                        [&](std::uint32_t number) { return dispatcher_.is_drained(number); });
   };
   const MonotonicTime began = now();
+  MonotonicTime explain_at = began + kUnexplainedWaitMax;
   exchange_until(deadline, [&] {
-    if (now() >= drain_by_.load()) {
+    explain_wait(numbers, explain_at);
+    if (now() >= close_by_.handlers.load()) {
       return true;
     }
     if (have_drained()) {
@@ -298,17 +381,12 @@ void SessionEngineImpl::await_drain(std::span<const std::uint32_t> numbers, Disp
     return needs_commit && !(callback_error_.ok() && flush_failure_.ok());
   });
   if (!have_drained()) {
-    std::vector<StuckRecord> unfinished = stuck(kBlockedSearchedMax);
-    std::erase_if(unfinished, [&](const StuckRecord& record) {
-      return std::ranges::find(numbers, number_of(record.partition)) == numbers.end();
-    });
-    log_blocked_sessions(unfinished, numbers.size(), is_closed_);
+    log_blocked_sessions(running_sessions(numbers), numbers.size(), is_closed_);
   }
 }
 
 Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
-                                    Duration limit) {
-  const MonotonicTime began = now();
+                                    MonotonicTime began, Duration limit) {
   await_drain(numbers, drain, began + drain_share_of(limit));
   // The commit that was in flight: one at a time.
   Status status;
@@ -327,7 +405,7 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
     dispatcher_.resign(number);
   }
   if (!left.empty()) {
-    status = commit_last(left, began + limit);
+    status = commit_last(left, std::min(began + limit, now() + kLastCommitRetriesMax));
   }
   for (const std::uint32_t number : left) {
     if (dispatcher_.is_assigned(number)) {
@@ -340,11 +418,12 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
 }
 
 void SessionEngineImpl::announce_close(Duration deadline) {
-  deadline = std::clamp(deadline, Duration::zero(), kWaitMax);
+  deadline = std::clamp(deadline, Duration::zero(), kHandOverMax);
   const MutexLock lock(mutex_);
   const MonotonicTime time = now();
-  drain_by_ = std::min(drain_by_.load(), time + drain_share_of(deadline));
-  close_by_ = std::min(close_by_.load(), time + deadline);
+  close_by_.serving = std::min(close_by_.serving.load(), time + drain_share_of(deadline) / 2);
+  close_by_.handlers = std::min(close_by_.handlers.load(), time + drain_share_of(deadline));
+  close_by_.all = std::min(close_by_.all.load(), time + deadline);
 }
 
 void SessionEngineImpl::abandon() {
@@ -357,7 +436,7 @@ void SessionEngineImpl::abandon() {
         }
       });
       announce_close(session_hand_over_max(options_));
-      stopped.wait_for(std::max<Duration>(drain_by_.load() - now(), Duration::zero()));
+      stopped.wait_for(std::max<Duration>(close_by_.handlers.load() - now(), Duration::zero()));
     } catch (const std::system_error& error) {
       WEIR_WARN("leaving the group without waiting for handlers: {}", error.what());
     }
@@ -372,13 +451,16 @@ Status SessionEngineImpl::close(Close mode, Duration deadline) {
   }
   is_closed_ = true;
   announce_close(deadline);
+  if (mode == Close::kDrainRunning) {
+    outlast_long_calls([this] { return owned(); }, kHandOverMax);
+  }
   for (const std::uint32_t number : starting_.numbers()) {
     cancel_start(number);
   }
   Status status = hand_over(
       owned(),
-      mode == Close::kDrainQueued ? Dispatcher::Drain::kQueued : Dispatcher::Drain::kRunning,
-      kWaitMax);
+      mode == Close::kDrainQueued ? Dispatcher::Drain::kQueued : Dispatcher::Drain::kRunning, now(),
+      kHandOverMax);
   lease_.revoke();
   if (is_joined_) {
     Status left = parts_.group->leave();
@@ -395,12 +477,3 @@ Status SessionEngineImpl::close(Close mode, Duration deadline) {
 }
 
 }  // namespace weir::internal
-
-namespace weir {
-
-Duration session_hand_over_max(const SessionOptions& options) {
-  const Duration drain = std::min(options.drain_max, internal::kWaitMax);
-  return drain + std::min(internal::kLastCommitMax, drain / 4);
-}
-
-}  // namespace weir

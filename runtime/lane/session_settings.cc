@@ -1,6 +1,10 @@
+#include "runtime/lane/hand_over_time.h"
+
 #include <weir/runtime/session_settings.h>
 
 #include <array>
+#include <charconv>
+#include <functional>
 #include <span>
 #include <string>
 #include <utility>
@@ -29,7 +33,7 @@ struct SessionSettings {
   std::int64_t stash_high = 2'048;
   std::int64_t stash_low = 512;
   std::int64_t window = 1 << 22;
-  std::string hot = "pause";
+  std::string hot = "auto";
   std::int64_t spilled_records = 1 << 22;
   std::int64_t buffer_bytes = 256 << 20;
   std::int64_t lanes = 1'000'000;
@@ -42,8 +46,13 @@ struct SessionSettings {
   std::string commit_metadata = "map";
   std::int64_t gap_timeout_ms = 0;
   bool gap_guard = true;
-  std::int64_t drain_max_ms = 30'000;
+  std::int64_t drain_max_ms = 600'000;
   std::int64_t state_ttl_ms = 0;
+  std::int64_t wait_max_ms = 86'400'000;
+  std::string rate_max = "0";
+  std::string tenant_rate_max = "0";
+  std::int64_t batch_records = 0;
+  std::int64_t batch_wait_ms = 0;
 };
 
 using Member = Property<SessionSettings>;
@@ -64,6 +73,31 @@ const std::array kProperties{
            .one_of = {},
            .doc = "Number of threads to which the pool grows while handlers block; idle threads "
                   "exit again. 0: the pool stays at session.workers."},
+    Member{.name = "session.rate.max",
+           .member = &SessionSettings::rate_max,
+           .one_of = {},
+           .doc = "Maximum calls of the handler per second in one instance, such as 200 or 0.5; 0: "
+                  "unlimited."},
+    Member{.name = "session.tenant.rate.max",
+           .member = &SessionSettings::tenant_rate_max,
+           .one_of = {},
+           .doc = "Maximum calls per second for each session, or for each tenant if the program "
+                  "sets tenant_of; 0: unlimited."},
+    Member{.name = "session.batch.records.max",
+           .member = &SessionSettings::batch_records,
+           .min = 0,
+           .max = 10'000,
+           .one_of = {},
+           .doc = "Maximum records in one call of a handler that takes batches. 0: 100 in lanes, "
+                  "and 1 in a session processor."},
+    Member{
+        .name = "session.batch.wait.ms",
+        .member = &SessionSettings::batch_wait_ms,
+        .min = 0,
+        .max = kMsMax,
+        .one_of = {},
+        .doc =
+            "Time for which the first record of an idle session waits for the rest of its batch."},
     Member{.name = "session.dispatch",
            .member = &SessionSettings::dispatch,
            .one_of = "local,spread",
@@ -117,6 +151,13 @@ const std::array kProperties{
            .doc = "Maximum time for which a record's failures do not count while nearly all "
                   "attempts of many sessions fail. -1: one hour, or 0 if a retry limit is set or "
                   "session.on.exhausted is stop."},
+    Member{.name = "session.retry.wait.max.ms",
+           .member = &SessionSettings::wait_max_ms,
+           .min = 0,
+           .max = kMsMax,
+           .one_of = {},
+           .doc = "Time from a record's first failure during which a retry with a minimum delay "
+                  "does not count toward the retry limits."},
     Member{.name = "session.on.exhausted",
            .member = &SessionSettings::on_exhausted,
            .one_of = "dlq,block,stop,drop,quarantine",
@@ -163,9 +204,10 @@ const std::array kProperties{
                   "pauses."},
     Member{.name = "session.hot",
            .member = &SessionSettings::hot,
-           .one_of = "pause,spill",
+           .one_of = "auto,pause,spill",
            .doc = "Action when a session exceeds its buffer. pause: pause the partition; spill: "
-                  "reread the session's records later while other sessions continue."},
+                  "reread the session's records later while other sessions continue; "
+                  "auto: spill if the session delays others."},
     Member{.name = "session.spilled.records.max",
            .member = &SessionSettings::spilled_records,
            .min = 1,
@@ -259,6 +301,23 @@ OnExhausted exhausted_policy(const std::string& word) {
                                 : OnExhausted::kDeadLetter;
 }
 
+HotSession hot_policy(const std::string& word) {
+  return word == "spill"   ? HotSession::kSpill
+         : word == "pause" ? HotSession::kPause
+                           : HotSession::kAuto;
+}
+
+// Negative if it is no number, which check_session_options() refuses.
+double rate_of_text(const std::string& text) {
+  double rate = -1;
+  const char* const end = text.data() + text.size();
+  return std::from_chars(text.data(), end, rate).ptr == end ? rate : -1;
+}
+
+bool is_rate(double rate) {
+  return rate == 0 || (rate >= 1e-6 && rate <= 1e9);
+}
+
 Duration ms(std::int64_t count) {
   return std::chrono::milliseconds(count);
 }
@@ -267,59 +326,88 @@ std::uint32_t count(std::int64_t value) {
   return static_cast<std::uint32_t>(value);
 }
 
-SessionOptions options_of(const SessionSettings& settings) {
-  SessionOptions options;
-  options.workers = count(settings.workers);
-  options.workers_max = count(settings.workers_max);
-  options.dispatch =
-      settings.dispatch == "spread" ? SessionDispatch::kSpread : SessionDispatch::kLocal;
-  options.retry = {.backoff_base = ms(settings.backoff_base_ms),
-                   .backoff_multiplier = static_cast<double>(settings.backoff_multiplier),
-                   .backoff_max = ms(settings.backoff_max_ms),
-                   .jitter = static_cast<double>(settings.jitter_percent) / 100,
-                   .attempts_max = count(settings.attempts_max),
-                   .elapsed_max = ms(settings.elapsed_max_ms),
-                   .on_exhausted = exhausted_policy(settings.on_exhausted)};
-  if (settings.outage_max_ms >= 0) {
-    options.retry.outage_max = ms(settings.outage_max_ms);
-  }
-  options.crashes_max = count(settings.crashes_max);
-  options.has_unordered_null_sessions = settings.null_session == "unordered";
-  options.lane_records_max = count(settings.lane_records);
-  options.backoff_records_max = count(settings.backoff_records);
-  options.stash_records_high = count(settings.stash_high);
-  options.stash_records_low = count(settings.stash_low);
-  options.window_records_max = count(settings.window);
-  options.hot = settings.hot == "spill" ? HotSession::kSpill : HotSession::kPause;
-  options.spilled_records_max = count(settings.spilled_records);
-  options.buffer_bytes_max = static_cast<std::uint64_t>(settings.buffer_bytes);
-  options.lanes_max = count(settings.lanes);
-  options.running_max = count(settings.running);
-  options.quarantine_sessions_max = count(settings.quarantine_sessions);
-  options.lane_idle = ms(settings.lane_idle_ms);
-  options.handler_timeout = ms(settings.handler_timeout_ms);
-  options.commit_interval = ms(settings.commit_interval_ms);
-  options.commit_records_max = static_cast<std::uint64_t>(settings.commit_records);
-  options.writes_lane_map = settings.commit_metadata == "map";
-  options.gap_timeout = ms(settings.gap_timeout_ms);
-  options.has_gap_guard = settings.gap_guard;
-  options.drain_max = ms(settings.drain_max_ms);
-  options.state_ttl = ms(settings.state_ttl_ms);
-  return options;
+// Every entry of kProperties needs one call of `set`.
+void set_given(const std::map<std::string, std::string>& given, const SessionSettings& settings,
+               SessionOptions& options) {
+  using S = SessionSettings;
+  std::size_t applied = 0;
+  const auto set = [&](auto member, auto& option, auto convert) {
+    for (const Member& property : kProperties) {
+      if (property.member == decltype(Member::member)(member) &&
+          given.contains(std::string(property.name))) {
+        option = convert(settings.*member);
+        ++applied;
+      }
+    }
+  };
+  const auto wide = [](std::int64_t value) { return static_cast<std::uint64_t>(value); };
+  const auto real = [](std::int64_t value) { return static_cast<double>(value); };
+  const auto choice = [](std::string_view word, auto chosen, auto other) {
+    return [=](const std::string& value) { return value == word ? chosen : other; };
+  };
+  RetryPolicy& retry = options.retry;
+  set(&S::workers, options.workers, count);
+  set(&S::workers_max, options.workers_max, count);
+  set(&S::dispatch, options.dispatch,
+      choice("spread", SessionDispatch::kSpread, SessionDispatch::kLocal));
+  set(&S::backoff_base_ms, retry.backoff_base, ms);
+  set(&S::backoff_multiplier, retry.backoff_multiplier, real);
+  set(&S::backoff_max_ms, retry.backoff_max, ms);
+  set(&S::jitter_percent, retry.jitter, [&](std::int64_t value) { return real(value) / 100; });
+  set(&S::attempts_max, retry.attempts_max, count);
+  set(&S::elapsed_max_ms, retry.elapsed_max, ms);
+  set(&S::on_exhausted, retry.on_exhausted, exhausted_policy);
+  set(&S::outage_max_ms, retry.outage_max,
+      [](std::int64_t value) { return value < 0 ? std::nullopt : std::optional(ms(value)); });
+  set(&S::crashes_max, options.crashes_max, count);
+  set(&S::null_session, options.has_unordered_null_sessions, choice("unordered", true, false));
+  set(&S::lane_records, options.lane_records_max, count);
+  set(&S::backoff_records, options.backoff_records_max, count);
+  set(&S::stash_high, options.stash_records_high, count);
+  set(&S::stash_low, options.stash_records_low, count);
+  set(&S::window, options.window_records_max, count);
+  set(&S::hot, options.hot, hot_policy);
+  set(&S::spilled_records, options.spilled_records_max, count);
+  set(&S::buffer_bytes, options.buffer_bytes_max, wide);
+  set(&S::lanes, options.lanes_max, count);
+  set(&S::running, options.running_max, count);
+  set(&S::quarantine_sessions, options.quarantine_sessions_max, count);
+  set(&S::lane_idle_ms, options.lane_idle, ms);
+  set(&S::handler_timeout_ms, options.handler_timeout, ms);
+  set(&S::commit_interval_ms, options.commit_interval, ms);
+  set(&S::commit_records, options.commit_records_max, wide);
+  set(&S::commit_metadata, options.writes_lane_map, choice("map", true, false));
+  set(&S::gap_timeout_ms, options.gap_timeout, ms);
+  set(&S::gap_guard, options.has_gap_guard, std::identity());
+  set(&S::drain_max_ms, options.drain_max, ms);
+  set(&S::state_ttl_ms, options.state_ttl, ms);
+  set(&S::wait_max_ms, retry.wait_max, ms);
+  set(&S::rate_max, options.rate_max, rate_of_text);
+  set(&S::tenant_rate_max, options.tenant_rate_max, rate_of_text);
+  set(&S::batch_records, options.batch_records_max, count);
+  set(&S::batch_wait_ms, options.batch_wait, ms);
+  WEIR_ASSERT(applied == given.size());
 }
 
 }  // namespace
 
-Result<SessionOptions> parse_session_options(const std::map<std::string, std::string>& given) {
+Status apply_session_settings(const std::map<std::string, std::string>& given,
+                              SessionOptions& options) {
   const std::span<const Member> properties(kProperties);
   WEIR_TRY_ASSIGN(const SessionSettings settings,
                   parse_settings("sessions", properties, given, SessionSettings{}));
-  SessionOptions options = options_of(settings);
+  set_given(given, settings, options);
   // A limit that is given is kept, even if it equals the default.
   if (given.contains("session.retry.max.attempts") ||
       given.contains("session.retry.max.elapsed.ms")) {
     options.retry.outage_max = options.retry.outage_max.value_or(Duration::zero());
   }
+  return {};
+}
+
+Result<SessionOptions> parse_session_options(const std::map<std::string, std::string>& given) {
+  SessionOptions options;
+  WEIR_TRY(apply_session_settings(given, options));
   WEIR_TRY(check_session_options(options));
   return options;
 }
@@ -363,6 +451,20 @@ Status check_session_options(const SessionOptions& options) {
       {retry.jitter >= 0 && retry.jitter <= 1, "session.retry.jitter.percent must be 0 to 100"},
       {retry.attempts_max <= 65'535, "session.retry.max.attempts must be at most 65535"},
       {options.crashes_max <= 255, "session.crashes.max must be at most 255"},
+      {retry.wait_max >= Duration::zero(), "session.retry.wait.max.ms must not be negative"},
+      {is_rate(options.rate_max),
+       "session.rate.max must be 0, or a number of calls per second from 0.000001 to 1e9"},
+      {is_rate(options.tenant_rate_max),
+       "session.tenant.rate.max must be 0, or a number of calls per second from 0.000001 to 1e9"},
+      {options.batch_records_max <= 10'000, "session.batch.records.max must be at most 10000"},
+      {options.batch_wait >= Duration::zero() && options.batch_wait <= ms(kMsMax),
+       "session.batch.wait.ms must be from 0 to a year"},
+      {options.batch_records_max <= 1 || options.gap_timeout == Duration::zero(),
+       "session.gap.timeout.ms cannot tell which record of a batch is stuck, so use "
+       "session.handler.timeout.ms with batches"},
+      {options.batch_records_max <= 1 || options.crashes_max != 1,
+       "session.crashes.max must not be 1 with batches, because only a second crash tells which "
+       "record causes it"},
   };
   std::string broken;
   for (const auto& [holds, rule] : rules) {
@@ -371,6 +473,10 @@ Status check_session_options(const SessionOptions& options) {
     }
   }
   return broken.empty() ? Status() : Status(Error(Errc::kInvalidConfig, std::move(broken)));
+}
+
+Duration session_hand_over_max(const SessionOptions& options) {
+  return internal::hand_over_with(std::min(options.drain_max, internal::kHandOverMax));
 }
 
 std::vector<SettingDescription> describe_session_options() {

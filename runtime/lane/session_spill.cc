@@ -1,10 +1,17 @@
 #include "runtime/lane/session_engine_impl.h"
 
+#include <weir/runtime/logger.h>
+
 #include <utility>
 
 // Records of hot sessions that are read again.
 
 namespace weir::internal {
+
+bool SessionEngineImpl::watch_floods() {
+  return options_.hot == HotSession::kAuto && spill_reader_.has_value() &&
+         dispatcher_.watch_floods(options_.lane_records_max, now());
+}
 
 Result<bool> SessionEngineImpl::read_spilled() {
   if (!spill_reader_.has_value()) {
@@ -20,6 +27,14 @@ Result<bool> SessionEngineImpl::read_spilled() {
   }
   WEIR_TRY_ASSIGN(std::optional<SpillReader::Found> found, spill_reader_->step());
   if (found.has_value()) {
+    const std::vector<Offset>& wanted = found->refill.offsets;
+    if (found->block.records.size() < wanted.size()) {
+      WEIR_WARN(
+          "{} waiting records of a hot session were deleted from {} before they were handled, "
+          "between offsets {} and {}; check the topic's retention.ms and cleanup.policy",
+          wanted.size() - found->block.records.size(), names_[found->refill.partition].to_string(),
+          wanted.front().value(), wanted.back().value());
+    }
     WEIR_TRY_ASSIGN(std::vector<NullableBytes> sessions,
                     sessions_of(found->block, names_[found->refill.partition]));
     dispatcher_.refill(found->refill, std::move(found->block), std::move(sessions), now());

@@ -1,5 +1,6 @@
 #include "runtime/lane/session_engine_impl.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
@@ -21,7 +22,8 @@ void SessionEngineImpl::open_running_records() {
   if (opened.ok()) {
     running_records_ = std::move(opened).value();
   } else {
-    WEIR_WARN("cannot track which record crashes this process: {}", opened.error().to_string());
+    WEIR_WARN("cannot track which record crashes this process: {}",
+              plain_error_text(opened.error()));
   }
 }
 

@@ -14,6 +14,8 @@ namespace {
 
 // A log in this process has them at once; another one's answer is not waited for in a busy loop.
 constexpr Duration kPollWait = std::chrono::milliseconds(1);
+// A seek costs a remote client what it has prefetched, so it reads on over this many offsets.
+constexpr std::int64_t kReadOverMax = 16'384;
 
 // Moves `to` behind the copy.
 ByteView copy_bytes(ByteView bytes, char*& to) {
@@ -36,6 +38,7 @@ Status SpillReader::begin(const TopicPartition& partition, Refill refill) {
   if (partition != partition_) {
     WEIR_TRY(source_.assign({partition}));
     partition_ = partition;
+    fetched_from_ = kNoOffset;
   }
   refill_ = std::move(refill);
   next_ = bytes_ = 0;
@@ -88,12 +91,39 @@ Status SpillReader::take(const RecordBlock& block) {
   return Error(block.status.error()).with_context("records of a hot session");
 }
 
+Status SpillReader::fetch(Offset wanted) {
+  const Offset position = source_.position(0);
+  const bool is_ahead = fetched_from_ != kNoOffset && fetched_from_ <= wanted;
+  if (is_ahead && !fetched_.empty() && wanted < fetched_.back().next_offset) {
+    return {};
+  }
+  const bool is_near = is_ahead && position <= wanted && wanted <= position.plus(kReadOverMax);
+  const Offset from = is_near ? position : wanted;
+  fetched_from_ = kNoOffset;
+  // Also after an error, which leaves the partition idle until then.
+  WEIR_TRY(source_.seek(0, from));
+  Result<std::vector<RecordBlock>> polled = source_.poll(kPollWait);
+  fetched_.clear();
+  if (polled.ok() && std::ranges::all_of(*polled, &Status::ok, &RecordBlock::status)) {
+    fetched_from_ = from;
+  } else if (from != wanted) {
+    return {};  // the error may concern only records before the wanted one
+  }
+  WEIR_TRY_ASSIGN(fetched_, std::move(polled));
+  return {};
+}
+
+void SpillReader::cancel(std::uint32_t partition) {
+  if (refill_.partition == partition) {
+    refill_ = {};
+  }
+  partition_ = is_reading() ? partition_ : TopicPartition();  // its topic may be recreated
+}
+
 Result<std::optional<SpillReader::Found>> SpillReader::step() {
   WEIR_ASSERT(is_reading());
-  // Also after an error, which leaves the partition idle until then.
-  WEIR_TRY(source_.seek(0, refill_.offsets[next_]));
-  WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_.poll(kPollWait));
-  for (const RecordBlock& block : blocks) {
+  WEIR_TRY(fetch(refill_.offsets[next_]));
+  for (const RecordBlock& block : fetched_) {
     if (next_ < refill_.offsets.size() && bytes_ < bytes_max_) {
       WEIR_TRY(take(block));
     }

@@ -15,7 +15,7 @@ namespace weir::internal {
 // Reads the records of a Refill from a source of its own, one poll at a time, and copies them: a
 // block that was fetched would hold all its other records, too.
 //
-// Bounds:    bytes_max of records, exceeded by one.
+// Bounds:    bytes_max of records, exceeded by one, and one poll.
 // Threading: confined to the polling thread.
 class SpillReader {
  public:
@@ -34,8 +34,12 @@ class SpillReader {
   // Polls once, for a moment; nullopt: more is to come. Errors: those of the log; the same step
   // may be taken again. Requires: is_reading().
   Result<std::optional<Found>> step();
+  // The partition was released.
+  void cancel(std::uint32_t partition);
 
  private:
+  // Polls toward `wanted`, unless the last poll has reached it.
+  Status fetch(Offset wanted);
   Status take(const RecordBlock& block);
   void take_record(const RecordView& record);
   // Nothing below `offset` will come any more.
@@ -45,6 +49,8 @@ class SpillReader {
   LogStart log_start_;
   const std::size_t bytes_max_;
   TopicPartition partition_;
+  std::vector<RecordBlock> fetched_;  // by the last poll
+  Offset fetched_from_ = kNoOffset;   // where that began, if it can serve again
   Refill refill_;
   std::size_t next_ = 0;  // of the offsets: the first that was not looked for yet
   std::size_t bytes_ = 0;

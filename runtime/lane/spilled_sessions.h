@@ -31,6 +31,7 @@ struct Refill {
 class SpilledSessions {
  public:
   bool empty() const { return sessions_.empty(); }
+  std::size_t size() const { return sessions_.size(); }
   // Records that wait, of all sessions.
   std::size_t records() const { return records_; }
   bool contains(std::uint64_t hash) const { return sessions_.contains(hash); }

@@ -1,5 +1,6 @@
 #include "state/spill/spill_file.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/key_value_store.h>
 
@@ -110,7 +111,7 @@ void SpillFile::put(ByteView key, std::uint64_t hash, NullableBytes value) {
   if (!done.ok()) {
     if (!std::exchange(has_warned_, true)) {
       WEIR_WARN("evicted rows are read from RocksDB, which is slower path={} error=\"{}\"",
-                place_.path, done.error().to_string());
+                place_.path, weir::internal::plain_error_text(done.error()));
     }
     is_disk_usable_ = false;
     clear();

@@ -2,6 +2,8 @@
 
 #include "log/storage/partition/topic_settings.h"
 
+#include <weir/runtime/internal/session_poll_interval.h>
+
 #include <fmt/format.h>
 
 #include <charconv>
@@ -43,7 +45,9 @@ ClientSpec member_spec(const std::string& group, const GroupOptions& options) {
   const GroupOptions unset;
   (options.session_timeout == unset.session_timeout ? spec.defaults : spec.required)
       .emplace("session.timeout.ms", std::to_string(session_ms));
-  (options.max_poll_interval == unset.max_poll_interval ? spec.defaults : spec.required)
+  const bool is_default_interval = options.max_poll_interval == unset.max_poll_interval ||
+                                   options.max_poll_interval == internal::kSessionMaxPollInterval;
+  (is_default_interval ? spec.defaults : spec.required)
       .emplace("max.poll.interval.ms",
                std::to_string(std::max(session_ms, to_ms(options.max_poll_interval))));
   if (!options.client_id.empty()) {

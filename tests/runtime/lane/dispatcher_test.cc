@@ -75,20 +75,18 @@ TEST(Dispatcher, ASecondCrashDuringTheReplayForgetsNothing) {
   }
 }
 
-// A hot session may have left millions of records to the log: a commit does not look at them all.
-TEST(Dispatcher, EndsItsMapBehindSoManyUnfinishedRecords) {
-  DispatchOptions dispatch;
-  dispatch.lane_map_records_max = 100;
-  LanesTest test({}, dispatch);
+TEST(Dispatcher, ItsMapReachesPastAFlood) {
+  LanesTest test({.retry = {}, .spills_hot = true}, {.spills_hot = true});
   test.assign();
-  for (int i = 0; i < 200; ++i) {
-    test.feed({"s", "a"});
-  }
+  test.feed(std::vector<std::string>(300'000, "s"));
+  test.feed({"a"});
   run_all_but(test, "s");
   test.commit();
 
-  const auto after = restarted(test, dispatch);
-  EXPECT_EQ(after->engine.dispatcher.counters().replay_skipped, 100U);
+  const CommitMetadata metadata = decode_commit_metadata(test.committed.metadata).value();
+  const FinishedRecords finished(decode_lane_map(metadata.lane_map).value());
+  EXPECT_TRUE(finished.contains(Offset(300'000), session_hash("a")));
+  EXPECT_FALSE(finished.contains(Offset(299'999), session_hash("s")));
 }
 
 // Too much waits for a commit.

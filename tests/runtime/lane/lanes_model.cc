@@ -47,10 +47,35 @@ void LanesModel::start_engine(bool is_first) {
     dispatch_.turn_max = dispatch_.alone_max == kForEver || rng_.chance(1, 2)
                              ? kForEver
                              : milliseconds(rng_.below(500));
+    choose_pacing();
   }
   engine_ = std::make_unique<Engine>(dispatch_, lanes_, rng_.next());
   for (ModelPartition& partition : partitions_) {
     partition.is_draining = false;
+  }
+}
+
+void LanesModel::choose_pacing() {
+  lanes_.rate_max = rng_.chance(1, 4) ? 200 : 0;
+  lanes_.tenant_rate_max = rng_.chance(1, 4) ? 50 : 0;
+  if (dispatch_.gap_timeout == Duration::zero() && rng_.chance(1, 2)) {
+    dispatch_.keeps_batches_whole = true;
+    lanes_.batch_records_max = static_cast<std::uint32_t>(2 + rng_.below(15));
+    lanes_.batch_wait = milliseconds(rng_.chance(1, 2) ? rng_.below(50) : 0);
+  }
+  spills_floods_ = !lanes_.spills_hot && rng_.chance(2, 3);
+}
+
+void LanesModel::interrupt(std::uint32_t worker, std::uint32_t number) {
+  LaneShard& shard = *engine_->shards[worker];
+  if (rng_.chance(1, 100)) {
+    shard.interrupt(number);
+    counts_["interrupted"] += shard.interrupted(number);
+  } else {
+    shard.proceed();
+  }
+  if (shard.interrupted(number) > runs_.size()) {
+    wrong("more handlers are interrupted than are running");
   }
 }
 
@@ -97,7 +122,7 @@ void LanesModel::refill() {
   }
   Refill refill = *std::exchange(refill_, std::nullopt);
   refill.offsets.resize(1 + rng_.below(refill.offsets.size()));
-  counts_["spilled"] += refill.offsets.size();
+  counts_[spills_floods_ ? "flooded" : "spilled"] += refill.offsets.size();
   RecordBlock block = make_block(partitions_[refill.partition].log, refill.offsets);
   engine_->dispatcher.refill(refill, std::move(block), {}, engine_->now);
 }
@@ -206,17 +231,27 @@ void LanesModel::finish(std::size_t index, Outcome::Kind kind) {
   ShardReport& report = engine_->shards[run.worker]->report();
   const std::size_t before = report.completions.size();
   // A letter of a skip that is still being written is overtaken by a success.
-  engine_->finish(
-      run.worker, run.attempt,
-      {kind, {}, kind == Outcome::Kind::kOk ? Status() : Status(Error(Errc::kTimedOut, "x"))});
+  Outcome outcome{
+      kind, {}, kind == Outcome::Kind::kOk ? Status() : Status(Error(Errc::kTimedOut, "x"))};
+  outcome.taken = static_cast<std::uint16_t>(rng_.below(run.attempt.waiting.size() + 1));
+  const std::vector taken(run.attempt.waiting.begin(), run.attempt.waiting.begin() + outcome.taken);
+  const std::size_t letters = engine_->shards[run.worker]->letters().size();
+  engine_->finish(run.worker, run.attempt, outcome);
   if (rng_.chance(1, 20)) {
     engine_->finish(run.worker, run.attempt, Outcome::ok());  // A second completion
   }
   const bool is_dropped = std::any_of(
       report.completions.begin() + static_cast<std::ptrdiff_t>(before), report.completions.end(),
       [](const Completion& completion) { return completion.fate == Fate::kDropped; });
+  if (!taken.empty() && (is_dropped || engine_->shards[run.worker]->letters().size() > letters)) {
+    wrong("a record was given up for the failure of its batch");
+  }
   if (counts && (kind == Outcome::Kind::kOk || is_dropped)) {
     effect(partition, *run.attempt.record, run.session);
+    for (const RecordView* record : taken) {
+      effect(partition, *record, run.session);
+    }
+    counts_["batched"] += taken.size();
     ++counts_[is_dropped ? "drops" : "oks"];
   } else if (!counts) {
     ++counts_["late returns"];
@@ -384,6 +419,10 @@ void LanesModel::step() {
   } else if (draw < 930) {
     engine_->advance(milliseconds(rng_.below(60)));
     dispatcher.check_gaps(engine_->now);
+    if (spills_floods_) {
+      dispatcher.watch_floods(lanes_.lane_records_max, engine_->now);
+    }
+    interrupt(worker, number);
   } else if (draw < 955) {
     begin_commit();
   } else if (draw < 975) {
@@ -459,6 +498,7 @@ void LanesModel::check_partition(std::uint32_t number) {
 void LanesModel::finish_everything() {
   engine_->take_messages();
   for (std::uint32_t worker = 0; worker < dispatch_.workers; ++worker) {
+    engine_->shards[worker]->proceed();
     engine_->take_report(worker);
     while (engine_->move_report(worker)) {
     }

@@ -78,6 +78,9 @@ class LanesModel {
     return engine_->dispatcher.is_assigned(partition) &&
            engine_->dispatcher.epoch(partition) == epoch;
   }
+  void choose_pacing();
+  // Begins or ends a wait for the running handlers, as a handover does.
+  void interrupt(std::uint32_t worker, std::uint32_t number);
   void append();
   void fetch(std::uint32_t number, std::size_t records_max);
   // Asks for records of a hot session, or gives some of what was asked for.
@@ -103,6 +106,7 @@ class LanesModel {
   DispatchOptions dispatch_;
   LaneOptions lanes_;
   bool has_slow_handlers_ = false;
+  bool spills_floods_ = false;
   std::size_t other_metadata_ = 0;  // bytes beside the lane map, so that it must shrink (E2)
   std::unique_ptr<Engine> engine_;
   std::vector<ModelPartition> partitions_{kPartitions};

@@ -230,7 +230,7 @@ TEST(SessionLease, AnEngineThatIsDestroyedLeavesAfterItsHandlers) {
 }
 
 TEST(SessionLease, HandlersGetTheWholeDrainTime) {
-  EXPECT_EQ(session_hand_over_max({}), seconds(35));
+  EXPECT_EQ(session_hand_over_max({}), seconds(605));
   SessionOptions options;
   options.drain_max = seconds(4);
   EXPECT_EQ(session_hand_over_max(options), seconds(5));

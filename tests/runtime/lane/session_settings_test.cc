@@ -45,6 +45,13 @@ TEST(SessionSettings, DefaultsAreThoseOfTheOptions) {
   EXPECT_EQ(read.drain_max, is.drain_max);
 }
 
+TEST(SessionSettings, ReadsFractionalRatesAndRefusesOtherText) {
+  EXPECT_EQ(parse_session_options({{"session.rate.max", "0.5"}}).value().rate_max, 0.5);
+  for (const char* text : {"", "-1", "nan", "inf", "5/s", "1e999"}) {
+    EXPECT_FALSE(parse_session_options({{"session.tenant.rate.max", text}}).ok()) << text;
+  }
+}
+
 TEST(SessionSettings, ReadsWordsAndMilliseconds) {
   const Result<SessionOptions> read = parse_session_options({{"session.dispatch", "spread"},
                                                              {"session.on.exhausted", "quarantine"},

@@ -7,6 +7,7 @@
 #include <concepts>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -36,13 +37,16 @@ struct Outcome {
   };
 
   Kind kind = Kind::kOk;  ///< What the engine does next.
-  /// With `kRetry`, the minimum delay, even if the policy's backoff is shorter.
+  /// With `kRetry`, the minimum delay, even if the policy's backoff is shorter. A positive one is a
+  /// wait that the service asked for, and uses up no retry (RetryPolicy::wait_max).
   Duration min_delay{};
   Status cause;  ///< The error, unless `kind` is `kOk`.
   /// With `kRetry`, whether the failure counts toward the retry limits. It is false if the record
   /// was not at fault.
   bool is_counted = true;
   Quarantine quarantine = Quarantine::kNone;  ///< The quarantine's part in the outcome.
+  /// How many of Attempt::waiting the outcome also covers. Set by a LaneWorker, never by a handler.
+  std::uint16_t taken = 0;
 
   /// Returns the outcome of a successful attempt.
   static Outcome ok() { return {}; }
@@ -88,6 +92,8 @@ struct Attempt {
   const RecordView* record = nullptr;  ///< The record.
   NullableBytes session;               ///< The record's session.
   FencingToken fence;                  ///< The token for writes to external stores.
+  /// The session's next records, which the attempt may take (SessionOptions::batch_records_max).
+  std::span<const RecordView* const> waiting = {};
 };
 
 /// Why a record was dead-lettered.

@@ -36,6 +36,9 @@ struct RetryPolicy {
   /// How long a record's failures are not counted during an outage, in which nearly all attempts of
   /// many sessions fail. Zero always counts them. For the default, see outage_wait().
   std::optional<Duration> outage_max = {};
+  /// How long after a record's first failure a retry with an Outcome::min_delay does not count
+  /// toward either limit. Zero always counts it.
+  Duration wait_max = std::chrono::hours(24);
 
   /// Returns `outage_max` if it is set. Otherwise returns one hour, or zero if the policy has
   /// non-default limits or uses `kStop`.

@@ -46,6 +46,9 @@ enum class HotSession {
   /// The session's waiting records are dropped from memory and reread from the log when they are
   /// due. Other sessions continue.
   kSpill,
+  /// Spills a session that delays others, and pauses for a backlog that is general or is handled
+  /// quickly. Without SessionEngine::Parts::spill_source, it always pauses.
+  kAuto,
 };
 
 /// The settings of a session engine. parse_session_options() reads them by name.
@@ -76,7 +79,7 @@ struct SessionOptions {
   /// which a partition is paused.
   std::uint32_t window_records_max = 1U << 22U;
   /// `session.hot`: what happens when a session exceeds its buffer.
-  HotSession hot = HotSession::kPause;
+  HotSession hot = HotSession::kAuto;
 
   /// `session.spilled.records.max`: the total number of spilled records at which the partitions of
   /// hot sessions are paused.
@@ -112,7 +115,7 @@ struct SessionOptions {
   bool has_gap_guard = true;
   /// `session.rebalance.drain.max.ms`: how long a rebalance waits for running handlers. After that,
   /// the next owner may run the same session concurrently.
-  Duration drain_max = std::chrono::seconds(30);
+  Duration drain_max = std::chrono::minutes(10);
   std::uint64_t seed = 1;  ///< The seed for retry jitter.
   /// `session.workers.max`: the pool grows from `workers` to this many threads while handlers
   /// block. 0 disables growth.
@@ -122,6 +125,16 @@ struct SessionOptions {
   /// `session.state.ttl.ms`: a state value that no attempt has read or written for this long is
   /// deleted. Zero keeps it.
   Duration state_ttl{};
+  /// `session.rate.max`: the most calls of the handler per second in this instance, retries
+  /// included. Zero means no limit.
+  double rate_max = 0;
+  /// `session.tenant.rate.max`: the same for each tenant.
+  double tenant_rate_max = 0;
+  /// `session.batch.records.max`: the most records that one call can take. Zero means 100 for an
+  /// `in_lanes()` handler that takes a span, and otherwise 1.
+  std::uint32_t batch_records_max = 0;
+  /// `session.batch.wait.ms`: how long the first record of an idle session waits for more.
+  Duration batch_wait{};
 };
 
 /// Returns the largest number of threads that run handlers in a pool.
@@ -165,6 +178,12 @@ class LaneRuns {
   /// Reports that the attempt's effects have made SessionEngine::Parts::is_full true. Until it is
   /// false again, the partition starts only the few oldest records that its next commit needs.
   virtual void throttle_partition_of(const Attempt& /*attempt*/) {}
+
+  /// Selects records. It is called with the engine's lock held.
+  using RecordFilter = bool (*)(const RecordView&);
+  /// Returns whether the attempt's session has a fetched record after Attempt::waiting that passes
+  /// `filter` or was spilled. Any thread can call it until the attempt finishes.
+  virtual bool has_queued(RunId /*run*/, RecordFilter /*filter*/) { return false; }
 };
 
 /// Runs the attempts of one worker. Each worker has its own object.
@@ -214,6 +233,10 @@ class SessionEngine {
 
   /// Returns the session of each record of a block. The results borrow from the block.
   using Extractor = std::function<std::vector<NullableBytes>(const RecordBlock&)>;
+
+  /// Returns the tenant of a session, for `session.tenant.rate.max`. It must be quick, because no
+  /// handler starts while it runs. An exception stops the program.
+  using TenantOf = std::function<std::string(ByteView session)>;
 
   /// Looks up an offset of a partition, such as its start or its end.
   using StartOffset = std::function<Result<Offset>(const TopicPartition&)>;
@@ -298,6 +321,13 @@ class SessionEngine {
     /// Returns the group's committed offsets. With on_fence, it lets the failing sessions of other
     /// members count toward an outage. It is called only while sessions are failing.
     std::function<Result<std::vector<PartitionOffset>>()> group_offsets = {};
+    /// Does the work that the caller does between calls of run_once(), while a handover waits for
+    /// handlers.
+    std::function<Status()> while_draining = {};
+    /// Whether `group` removes the finished records from a lane map. A partition then starts no
+    /// records while its handover waits.
+    bool commits_only_prefix = false;
+    TenantOf tenant_of = {};  ///< If it is empty, each session is its own tenant.
   };
 
   /// Creates an engine and joins the group. The objects that `parts` refers to must outlive the
@@ -318,8 +348,10 @@ class SessionEngine {
 
   /// How much work close() finishes.
   enum class Close {
-    kDrainRunning,  ///< Running attempts finish. Queued records are handled after the next start.
-    kDrainQueued,   ///< All fetched records finish, except those that were spilled.
+    /// Running attempts finish, and other sessions are served while a long one does. The remaining
+    /// records are handled after the next start.
+    kDrainRunning,
+    kDrainQueued,  ///< All fetched records finish, except those that were spilled.
   };
 
   /// Stops fetching, drains, waits for dead-letter writes, commits, leaves the group and joins the

@@ -17,6 +17,12 @@ namespace weir {
 /// Errors: `kInvalidConfig`, listing every unknown name, invalid value and contradiction.
 Result<SessionOptions> parse_session_options(const std::map<std::string, std::string>& given);
 
+/// Changes the options that `given` names. It does not look for contradictions.
+///
+/// Errors: `kInvalidConfig`, listing every unknown name and invalid value. Nothing is changed then.
+Status apply_session_settings(const std::map<std::string, std::string>& given,
+                              SessionOptions& options);
+
 /// Checks for out-of-range and contradictory values, as SessionEngine::open() and
 /// parse_session_options() do.
 ///
