@@ -7,16 +7,20 @@
 #include "apps/weir/commands.h"
 
 #include <weir/operators/dead_letters.h>
+#include <weir/operators/internal/retired_letters.h>
+#include <weir/runtime/internal/job_record.h>
+#include <weir/runtime/internal/pause.h>
 
 #include <fmt/format.h>
 
+#include <chrono>
 #include <optional>
 
 namespace weir::cli {
 namespace {
 
 DeadLetterFilter filter_of(const DlqOptions& options) {
-  return {.session = options.session, .reason = options.reason};
+  return {.session = options.session, .reason = options.reason, .group = options.group};
 }
 
 std::string printable(std::string_view bytes) {
@@ -109,6 +113,59 @@ Status list(LogHandle& log, const CommonOptions& common, const DlqOptions& optio
       [&](const StoredDeadLetter& letter) { out.line(columns.line(letter_row(letter))); });
 }
 
+RedriveTarget target_of(const DlqOptions& options) {
+  return options.to_source ? RedriveTarget::kSource : RedriveTarget::kGroup;
+}
+
+void say_redrive_warning(const std::string& text) {
+  say("{}: warning: {}\n", kProgram, printable(text));
+}
+
+bool is_export_group(std::string_view group) {
+  return group.starts_with(internal::kExportGroupPrefix);
+}
+
+// Only its destination knows how far an export is.
+void report_exports(const CommonOptions& common,
+                    const std::vector<RedriveDestination>& destinations) {
+  for (const RedriveDestination& one : destinations) {
+    if (is_export_group(one.group) && !common.quiet) {
+      say("{}: the export of {} reads the records from topic {} while it follows, or at its next "
+          "run with the same destination\n",
+          kProgram, one.source, one.topic);
+    }
+  }
+}
+
+// Only the group can show that it reads its redrive topic.
+void report_unfinished(LogHandle& log, const CommonOptions& common,
+                       const std::vector<RedriveDestination>& destinations) {
+  const MonotonicTime deadline = system_clock().monotonic() + std::chrono::seconds(10);
+  for (const RedriveDestination& one : destinations) {
+    const auto is_finished = [&] {
+      const Result<bool> unfinished = has_unfinished_redrive(log.backend(), one.group, one.source);
+      return unfinished.ok() && !*unfinished;
+    };
+    if (one.group.empty() || is_export_group(one.group)) {
+      continue;
+    }
+    const Result<GroupDescription> group = log.admin().describe_group(one.group);
+    const bool is_running = group.ok() && !group->members.empty();
+    while (is_running && !is_finished() && system_clock().monotonic() < deadline) {
+      internal::pause_for(std::chrono::milliseconds(100));
+    }
+    if (is_running && !is_finished()) {
+      say_redrive_warning(fmt::format(
+          "group {0} has not finished the records in topic {1} yet; see `weir group describe {0}`. "
+          "It needs version 0.6 or later and permission to read that topic",
+          one.group, one.topic));
+    } else if (!is_running && !common.quiet) {
+      say("{}: the records wait in topic {} until group {} starts\n", kProgram, one.topic,
+          one.group);
+    }
+  }
+}
+
 Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
   // Letters that went and are not yet noted as gone would go twice: it comes to its end.
   std::optional<StopSignal> signal;
@@ -121,19 +178,26 @@ Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& op
   const RedriveOptions redriving{.topic = options.topic,
                                  .filter = filter_of(options),
                                  .redrives_max = options.redrives_max,
-                                 .executes = options.execute};
+                                 .executes = options.execute,
+                                 .target = target_of(options),
+                                 .on_warning = say_redrive_warning};
   WEIR_TRY_ASSIGN(
       const RedriveResult result,
       redrive_dead_letters(
           log.backend(), redriving, [&](const StoredDeadLetter& letter, std::string_view held) {
             has_pipeline_records =
-                has_pipeline_records || (held.empty() && letter.is_from_pipeline);
+                has_pipeline_records ||
+                (held.empty() && letter.is_from_pipeline && !is_export_group(letter.group));
             if (!held.empty()) {
               say("{}: the record at offset {} of partition {} is held back (session {}): {}\n",
                   kProgram, letter.record.offset.value(), letter.partition.partition.value(),
                   session_text(letter), held);
             }
           }));
+  if (options.execute) {
+    report_unfinished(log, common, result.destinations);
+    report_exports(common, result.destinations);
+  }
   if (has_pipeline_records) {
     say("{}: warning: a pipeline processes a redriven record from its source again, including the "
         "operators before the one that failed\n",
@@ -157,13 +221,48 @@ Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& op
   return {};
 }
 
+Status discard_unquarantined(LogHandle& log, const CommonOptions& common,
+                             const DlqOptions& options) {
+  const internal::LetterTest is_chosen = internal::outside_quarantine(filter_of(options));
+  WEIR_TRY_ASSIGN(const std::uint64_t count,
+                  internal::count_pending_letters(log.backend(), options.topic, is_chosen));
+  if (options.execute) {
+    WEIR_TRY(internal::retire_dead_letters(log.backend(), options.topic, is_chosen));
+  }
+  Output out;
+  if (common.format == Format::kJson) {
+    out.line(report::json_text(report::discard_result_json(
+        {.topic = options.topic, .executes = options.execute}, {.records = count})));
+    return {};
+  }
+  out.line(fmt::format("{} {}", count_with_noun(count, "record"),
+                       options.execute ? "discarded" : "would be discarded"));
+  if (!options.execute) {
+    out.line("Nothing was changed; add --execute to discard.");
+  }
+  return {};
+}
+
 Status discard(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
+  if (options.unquarantined) {
+    return discard_unquarantined(log, common, options);
+  }
   const DiscardOptions discarding{.topic = options.topic,
                                   .session = options.session,
                                   .is_first_only = options.first_only,
-                                  .executes = options.execute};
+                                  .executes = options.execute,
+                                  .group = options.group,
+                                  .target = target_of(options),
+                                  .on_warning = say_redrive_warning};
   WEIR_TRY_ASSIGN(const DiscardResult result, discard_quarantined(log.backend(), discarding));
   Output out;
+  if (options.execute) {
+    report_unfinished(log, common, result.destinations);
+  }
+  if (result.sessions == 0 && result.held == 0 && !common.quiet) {
+    say("{}: no quarantined session was found; --unquarantined gives up other dead letters\n",
+        kProgram);
+  }
   if (result.held > 0) {
     say("{}: {} cannot be released, because the dead-letter topic lacks the record's key or "
         "value\n",

@@ -43,7 +43,9 @@ Result<Offset> applied_offset(const SessionPartition& partition, NullableBytes m
                              partition.state->changelog().to_string(), mark.size()));
   }
   const std::size_t at = mark_position(partition, mark.view());
-  return at > 0 && mark.view().starts_with(marked_topic(partition))
+  // Redriven records are deleted once they are committed, so no rewind repeats them.
+  return at > 0 && !partition.redrive.has_value() &&
+                 mark.view().starts_with(marked_topic(partition))
              ? Offset(load_be<std::int64_t>(mark.view().data() + at))
              : kNoOffset;
 }
@@ -55,6 +57,9 @@ std::string with_applied_offset(const SessionPartition& partition, NullableBytes
     next = marked_topic(partition);
     next.resize(kMarkLeadBytes);
     store_be(&next[kMarkIdBytes], kNoOffset.value());
+  }
+  if (partition.redrive.has_value()) {
+    return next;
   }
   std::size_t at = mark_position(partition, next);
   if (at == 0) {

@@ -29,10 +29,15 @@ Result<StartDecision> CheckedGroup::decide(const TopicPartition& partition, Star
   const bool is_added =
       !committed.has_value() && (families_.layout(partition.topic).is_gated(partition.partition) ||
                                  (lead != partition && source_.has_begun(lead)));
-  WEIR_TRY_ASSIGN(StartDecision start,
-                  decide_start(partition, facts, is_added ? OffsetReset::kEarliest : reset_));
+  const bool is_redrive = redriven_input(options_, partition).has_value();
+  WEIR_TRY_ASSIGN(
+      StartDecision start,
+      decide_start(partition, facts, is_added || is_redrive ? OffsetReset::kEarliest : reset_));
   if (!start.warning.empty()) {
     WEIR_WARN("{}", start.warning);
+  }
+  if (is_redrive && start.offset > facts.log.log_start) {
+    purge_redriven(log_.admin(), partition, start.offset);
   }
   return start;
 }
@@ -116,7 +121,9 @@ Result<std::vector<std::optional<CommittedOffset>>> CheckedGroup::committed(
     const Origin origin = committed.has_value() ? Origin::kCommit : Origin::kOffsetReset;
     WEIR_TRY(check(partition, committed));
     CommittedOffset start = committed.value_or(CommittedOffset());
-    WEIR_TRY(note_families(partition, start, generations));
+    if (!redriven_input(options_, partition).has_value()) {
+      WEIR_TRY(note_families(partition, start, generations));
+    }
     source_.note_offset(partition, start, origin);
     committed = std::move(start);
   }
@@ -131,6 +138,10 @@ Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
   all.insert(all.begin(), offsets.begin(), offsets.end());
   WEIR_TRY(group_->commit(all));
   for (const auto& [partition, offset] : all) {
+    if (redriven_input(options_, partition).has_value() &&
+        offset.offset > source_.offset_of(partition).value_or(offset).offset) {
+      purge_redriven(log_.admin(), partition, offset.offset);
+    }
     source_.note_offset(partition, offset, FamilySource::Origin::kCommit);
     unrecorded_.erase(partition);
   }
@@ -139,6 +150,7 @@ Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
 
 Status CheckedGroup::poll() {
   WEIR_TRY(group_->poll());
+  redrives_.advance();
   if (!unrecorded_.empty() && clock_.monotonic() >= next_record_) {
     record_families();
   }

@@ -2,6 +2,7 @@
 
 #include "operators/commit/start_offset.h"
 #include "operators/session/family_source.h"
+#include "operators/session/redrive_source.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
@@ -27,13 +28,15 @@ bool may_lose_records(const TopicDescription& topic);
 class CheckedGroup final : public Group {
  public:
   CheckedGroup(std::unique_ptr<Group> group, Backend& log, const SessionShared& shared,
-               const FamilyGroup& families, FamilySource& source)
+               const FamilyGroup& families, FamilySource& source, RedriveSource& redrives)
       : group_(std::move(group)),
         log_(log),
         clock_(shared.clock),
         host_(shared.host),
         families_(families),
         source_(source),
+        redrives_(redrives),
+        options_(shared.options),
         group_id_(shared.options.group),
         reset_(offset_reset_of(shared.options.auto_offset_reset)) {}
 
@@ -69,6 +72,8 @@ class CheckedGroup final : public Group {
   const SessionHost& host_;
   const FamilyGroup& families_;
   FamilySource& source_;
+  RedriveSource& redrives_;
+  const SessionProcessorOptions& options_;
   std::string group_id_;
   OffsetReset reset_;
   // Without state, nothing else has the layout: the partitions whose commit lacks it.

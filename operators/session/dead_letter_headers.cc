@@ -63,11 +63,13 @@ class Writer {
  private:
   void copy_own() {
     const HeadersView own = letter_.record->headers;
-    is_redriven_ = own.last(kRedriveCount).has_value();
-    if (!is_redriven_) {
+    if (!own.last(kRedriveCount).has_value()) {
       out_ = Headers(own);
       return;
     }
+    // Earlier lanes forward the headers of a record that was redriven to them.
+    const std::optional<NullableBytes> topic = own.last("__session.dlq.topic");
+    is_redriven_ = !topic.has_value() || topic->view_or_empty() == facts_.source.topic;
     for (const HeaderView& header : own) {
       if (header.name == kRedriveCount || !is_of_a_letter(header.name)) {
         out_.add(header.name, header.value);
@@ -121,6 +123,7 @@ class Writer {
     coordinate("offset", offset_text());
     coordinate("timestamp", std::to_string(letter_.record->timestamp));
     add(kDeadLetterPrefix, "group", facts_.group.substr(0, kNameMax));
+    out_.add(kLetterVersion, ByteView("2"));
     add(kDeadLetterPrefix, "attempts", std::to_string(letter_.attempts));
     add_time("first.failure.ts", facts_.first_failure);
     add_time("last.failure.ts", facts_.last_failure);

@@ -14,6 +14,8 @@ namespace weir::internal {
 inline constexpr std::string_view kEventId = "event.id";
 inline constexpr std::string_view kDeadLetterPrefix = "__session.dlq.";
 inline constexpr std::string_view kRedriveCount = "__session.dlq.redrive.count";
+// Its presence tells that the writer reads its redrive topic.
+inline constexpr std::string_view kLetterVersion = "__session.dlq.version";
 
 // What a dead letter's headers say beside the letter itself. Borrows.
 struct DeadLetterFacts {

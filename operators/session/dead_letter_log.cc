@@ -1,5 +1,6 @@
 #include "operators/session/dead_letter_log.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -26,7 +27,7 @@ void DeadLetterLog::add(const DeadLetter& letter, const TopicPartition& source,
                       json_bytes(session), source.to_string(), letter.record->offset.value(),
                       dead_letter_reason_name(letter.reason));
   if (!letter.cause.empty()) {
-    error_ = letter.cause.substr(0, kLoggedErrorBytesMax);
+    error_ = plain_error_text(letter.cause).substr(0, kLoggedErrorBytesMax);
   }
   write_if_due();
 }

@@ -1,9 +1,13 @@
+#include "operators/session/dead_letter_reader.h"
+
 #include "operators/commit/log_scan.h"
 #include "operators/commit/redriven_letters.h"
 #include "operators/session/dead_letter_headers.h"
+#include "operators/session/quarantine_format.h"
 #include "operators/session/quarantine_progress.h"
 
 #include <weir/operators/dead_letters.h>
+#include <weir/operators/internal/flow.h>
 #include <weir/runtime/internal/history.h>
 
 #include <fmt/format.h>
@@ -54,6 +58,19 @@ std::optional<TopicPartition> source_of(const RecordView& record, std::string_vi
   return TopicPartition{std::string(topic), PartitionId(*partition)};
 }
 
+// One before the last stack trace is left from an earlier failure.
+std::string_view header_of_task(const RecordView& record, std::string_view name) {
+  std::string_view value;
+  for (const HeaderView& one : record.headers) {
+    if (one.name == name) {
+      value = one.value.view_or_empty();
+    } else if (one.name == "__streams.errors.stacktrace") {
+      value = {};
+    }
+  }
+  return value;
+}
+
 // A pipeline tries each record once.
 StoredDeadLetter parse_of_pipeline(const TopicPartition& partition, const RecordView& record) {
   return {.partition = partition,
@@ -66,7 +83,9 @@ StoredDeadLetter parse_of_pipeline(const TopicPartition& partition, const Record
           .attempts = "1",
           .error_class = header(record, "exception", kPipelinePrefix),
           .error_message = header(record, "message", kPipelinePrefix),
-          .is_from_pipeline = true};
+          .is_from_pipeline = true,
+          .group = header_of_task(record, kTaskLetterGroup),
+          .has_stopped_pipeline = header_of_task(record, kTaskLetterStopped) == "true"};
 }
 
 StoredDeadLetter parse_of_session(const TopicPartition& partition, const RecordView& record) {
@@ -80,7 +99,8 @@ StoredDeadLetter parse_of_session(const TopicPartition& partition, const RecordV
           .attempts = header(record, "attempts"),
           .error_class = header(record, "error.class"),
           .error_message = header(record, "error.message"),
-          .is_value_omitted = header(record, "value.omitted") == "true"};
+          .is_value_omitted = header(record, "value.omitted") == "true",
+          .group = header(record, "group")};
 }
 
 StoredDeadLetter parse(const TopicPartition& partition, const RecordView& record) {
@@ -90,13 +110,19 @@ StoredDeadLetter parse(const TopicPartition& partition, const RecordView& record
   return letter;
 }
 
-bool matches(const DeadLetterFilter& filter, const StoredDeadLetter& letter) {
+}  // namespace
+
+bool matches_filter(const DeadLetterFilter& filter, const StoredDeadLetter& letter) {
   return (!filter.session.has_value() ||
           (!letter.session.is_null() && letter.session.view() == *filter.session)) &&
-         (!filter.reason.has_value() || letter.reason == *filter.reason);
+         (!filter.reason.has_value() || letter.reason == *filter.reason) &&
+         (!filter.group.has_value() || letter.group == *filter.group ||
+          (!letter.is_from_pipeline && header(letter.record, "app.id") == *filter.group));
 }
 
-}  // namespace
+bool has_quarantine_ticket(const StoredDeadLetter& letter) {
+  return !letter.is_from_pipeline && QuarantineTicket::read(letter.record.headers).has_value();
+}
 
 Status read_to_end(Backend& log, const std::string& topic,
                    const std::function<Status(const TopicPartition&, const RecordView&)>& take) {
@@ -165,13 +191,20 @@ std::string_view RedrivenLetters::mark_of(const TopicPartition& partition,
 
 Status read_dead_letters(Backend& log, const std::string& topic, const DeadLetterFilter& filter,
                          const TakeDeadLetter& take) {
+  return internal::scan_dead_letters(log, topic, filter, take, [] { return Status(); });
+}
+
+Status internal::scan_dead_letters(Backend& log, const std::string& topic,
+                                   const DeadLetterFilter& filter, const TakeDeadLetter& take,
+                                   const std::function<Status()>& before_record) {
   WEIR_TRY_ASSIGN(const internal::RedrivenLetters redriven,
                   internal::RedrivenLetters::read(log, topic));
   internal::QuarantineProgress progress(log);
   return internal::read_to_end(
       log, topic, [&](const TopicPartition& partition, const RecordView& record) -> Status {
+        WEIR_TRY(before_record());
         StoredDeadLetter letter = internal::parse(partition, record);
-        if (!internal::matches(filter, letter)) {
+        if (!internal::matches_filter(filter, letter)) {
           return {};
         }
         const std::string_view mark = redriven.mark_of(partition, record);

@@ -50,9 +50,11 @@ Status DeadLetterWriter::send(const DeadLetter& letter, const QuarantineMarks& m
   const std::shared_ptr<SessionPartition> partition = partitions_.get(letter.partition);
   WEIR_ASSERT(partition != nullptr);
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, topic_of(partition->source.topic));
-  const RecordView& source = *letter.record;
+  const RecordView source = partition->as_in_source(*letter.record);
+  DeadLetter described = letter;
+  described.record = &source;
   Headers headers = dead_letter_headers(
-      letter,
+      described,
       {.source = partition->source,
        .group = options_.group,
        .app_id = options_.app_id.empty() ? options_.group : options_.app_id,

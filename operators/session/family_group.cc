@@ -396,7 +396,7 @@ void FamilyGroup::renew_offsets() {
   if (clock_.monotonic() < next_renewal_) {
     return;
   }
-  std::vector<TopicPartition> partitions;
+  std::vector<TopicPartition> partitions = also_renewed_;
   for (const auto& [assigned, family] : running_) {
     if (!inputs_.contains(assigned.topic)) {
       partitions.insert(partitions.end(), family.begin(), family.end());

@@ -74,7 +74,12 @@ class FamilyGroup final : public Group, GroupListener {
 
   // Call it for each topic before join(). Without state, `families` is FamilyLayout::grown_from.
   void add_input(const TopicDescription& topic, std::int32_t families);
-  const FamilyLayout& layout(const std::string& topic) const { return inputs_.at(topic).layout; }
+  // In a topic that is not an input, each partition is a family.
+  const FamilyLayout& layout(const std::string& topic) const {
+    static constexpr FamilyLayout kUndivided{INT32_MAX / 2, INT32_MAX / 2};
+    const auto input = inputs_.find(topic);
+    return input == inputs_.end() ? kUndivided : input->second.layout;
+  }
   TopicPartition lead_of(const TopicPartition& partition) const {
     return {partition.topic, layout(partition.topic).lead_of(partition.partition)};
   }
@@ -85,6 +90,9 @@ class FamilyGroup final : public Group, GroupListener {
       active_at_ = clock_.monotonic();
     }
   }
+
+  // Kafka would expire the offsets of these partitions, to whose topics nobody subscribes.
+  void renew_also(std::vector<TopicPartition> partitions) { also_renewed_ = std::move(partitions); }
 
   // As those of GroupGate, for all inputs.
   bool holds_partitions() const;
@@ -162,6 +170,7 @@ class FamilyGroup final : public Group, GroupListener {
   MonotonicTime reviewed_at_{};
   MonotonicTime next_review_{};
   MonotonicTime next_renewal_{};
+  std::vector<TopicPartition> also_renewed_;
   std::optional<MonotonicTime> next_notice_;  // while assigned families cannot start
   std::string obstacle_;                      // why not; empty if they can
   Status failure_;                            // for poll()

@@ -39,6 +39,22 @@ void warn_if_grown_without_cuts(Backend& log, const std::string& group, const st
 
 }  // namespace
 
+std::vector<NullableBytes> extracted_sessions(const SessionProcessorOptions& options,
+                                              const RecordBlock& block) {
+  if (!options.extractor || block.records.empty()) {
+    return {};
+  }
+  try {
+    std::vector<NullableBytes> sessions = options.extractor(block);
+    if (sessions.size() != block.records.size()) {
+      sessions.clear();
+    }
+    return sessions;
+  } catch (...) {
+    return {};
+  }
+}
+
 Status FamilySource::assign(std::vector<TopicPartition> partitions) {
   std::map<TopicPartition, Member> before = std::exchange(members_, {});
   assigned_.clear();
@@ -326,15 +342,8 @@ SessionTurns::Needs FamilySource::claim_sessions(const Member& member,
   if (block.records.empty()) {
     return {};
   }
-  std::vector<NullableBytes> sessions;
-  if (options.extractor) {
-    try {
-      sessions = options.extractor(block);
-    } catch (...) {
-      sessions.clear();  // the engine calls it again and reports the exception
-    }
-  }
-  const bool has_sessions = sessions.size() == block.records.size();
+  const std::vector<NullableBytes> sessions = extracted_sessions(options, block);
+  const bool has_sessions = !sessions.empty();
   // Records without a session have no order across partitions, but they can have common state.
   const bool claims_null = has_store(options) && !options.lanes.has_unordered_null_sessions;
   const PartitionId partition = member.name.partition;

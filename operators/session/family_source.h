@@ -21,6 +21,10 @@
 
 namespace weir::internal {
 
+// The session of each record. Empty without an extractor, or if it fails, which the engine reports.
+std::vector<NullableBytes> extracted_sessions(const SessionProcessorOptions& options,
+                                              const RecordBlock& block);
+
 // A source that keeps each session in order across the partitions of its family. A child is not
 // fetched until its ancestors are committed up to their cuts (GrowthGate). After that, a block waits
 // only if one of its sessions is also in another partition (SessionTurns), as with a stale producer.

@@ -1,5 +1,7 @@
 #include "operators/session/group_gate.h"
 
+#include "operators/commit/redrive_topic.h"
+
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
@@ -44,7 +46,9 @@ Result<std::vector<TopicPartition>> GroupGate::admit(std::span<const TopicPartit
     WEIR_TRY_ASSIGN(
         std::vector<GrowthCut> cuts,
         gate_.pending(child.partition, [this](PartitionId one) { return committed(one); }, now));
-    if (cuts.empty()) {
+    WEIR_TRY_ASSIGN(const bool follows_redrive,
+                    cuts.empty() ? awaits_redrive(child.partition) : Result<bool>(false));
+    if (cuts.empty() && !follows_redrive) {
       held_.erase(child.partition);
       admitted.push_back(child);
     } else {
@@ -52,6 +56,18 @@ Result<std::vector<TopicPartition>> GroupGate::admit(std::span<const TopicPartit
     }
   }
   return admitted;
+}
+
+// Records that were redriven before the growth are with the ancestors.
+Result<bool> GroupGate::awaits_redrive(PartitionId child) {
+  if (has_progress(child)) {
+    return false;
+  }
+  WEIR_TRY_ASSIGN(const auto unread, unread_redrives(log_.admin(), group_, topic_));
+  return std::ranges::any_of(unread, [&](const auto& end) {
+    const std::int32_t distance = child.value() - end.first.partition.value();
+    return distance > 0 && distance % first_added_ == 0;
+  });
 }
 
 void GroupGate::hold(PartitionId partition, std::vector<GrowthCut> cuts, MonotonicTime now) {
@@ -64,6 +80,9 @@ void GroupGate::hold(PartitionId partition, std::vector<GrowthCut> cuts, Monoton
     return cut.offset != kNoOffset || gate_.has_early_records(partition);
   });
   held.cause = cause == cuts.end() ? std::string() : gate_.explain(partition, *cause);
+  if (cuts.empty()) {
+    held.cause = "its sessions may have unfinished records in " + redrive_topic_of(group_, topic_);
+  }
   held.cuts = std::move(cuts);
   if (now >= held.next_notice) {
     held.next_notice = now + kNextHoldNotice;

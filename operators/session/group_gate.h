@@ -50,6 +50,7 @@ class GroupGate {
 
   Offset committed(PartitionId partition) const;
   Status read_commits();
+  Result<bool> awaits_redrive(PartitionId child);
   void hold(PartitionId partition, std::vector<GrowthCut> cuts, MonotonicTime now);
 
   Backend& log_;

@@ -191,6 +191,11 @@ std::string LaneStamps::progress(const TopicPartition& partition, Offset offset)
   return encode_input_progress({.next = std::max(next, Stamp()), .last = known.before});
 }
 
+Stamp LaneStamps::Partition::last_below(Offset offset) const {
+  const auto end = std::ranges::lower_bound(entries, offset, {}, &Entry::offset);
+  return end == entries.begin() ? before : std::prev(end)->place.stamp;
+}
+
 void LaneStamps::inherit(const TopicPartition& child, const GrowthCut& cut) {
   const MutexLock lock(mutex_);
   const auto heir = partitions_.find(child);
@@ -199,13 +204,10 @@ void LaneStamps::inherit(const TopicPartition& child, const GrowthCut& cut) {
     return;
   }
   const Partition& parent = found->second;
-  const auto end = cut.offset == kNoOffset
-                       ? parent.entries.end()
-                       : std::ranges::lower_bound(parent.entries, cut.offset, {}, &Entry::offset);
   // Even from an empty parent it gets a stamp, so that a restart does not take it for a new child.
   heir->second.before =
       std::max({Stamp(), heir->second.before,
-                end == parent.entries.begin() ? parent.before : std::prev(end)->place.stamp});
+                cut.offset == kNoOffset ? parent.last() : parent.last_below(cut.offset)});
 }
 
 void LaneStamps::inherit_if_new(const TopicPartition& child,
@@ -219,6 +221,22 @@ void LaneStamps::inherit_if_new(const TopicPartition& child,
     if (const auto found = partitions_.find({child.topic, ancestor}); found != partitions_.end()) {
       heir->second.before = std::max(heir->second.before, found->second.before);
     }
+  }
+}
+
+void LaneStamps::place_redriven(const TopicPartition& redrive, Offset from,
+                                const TopicPartition& input, Offset before) {
+  const MutexLock lock(mutex_);
+  const auto placed = partitions_.find(redrive);
+  const auto found = partitions_.find(input);
+  if (options_.mode != Mode::kAssign || placed == partitions_.end() || found == partitions_.end()) {
+    return;
+  }
+  const Stamp last = found->second.last_below(before);
+  std::deque<Entry>& entries = placed->second.entries;
+  for (auto entry = std::ranges::lower_bound(entries, from, {}, &Entry::offset);
+       entry != entries.end(); ++entry) {
+    entry->place.stamp = last;
   }
 }
 

@@ -59,6 +59,10 @@ class LaneStamps {
   // The same for a child that has no stamp yet, although its ancestors have passed their cuts.
   void inherit_if_new(const TopicPartition& child, std::span<const PartitionId> ancestors);
 
+  // Puts the records of a redrive partition, from an offset on, before an offset of `input`.
+  void place_redriven(const TopicPartition& redrive, Offset from, const TopicPartition& input,
+                      Offset before);
+
   // The highest stamp and the bytes that each partition has written since the last call.
   std::vector<std::pair<Stamp, std::size_t>> take_output();
   // Partitions that have passed this stamp are not fetched (OutputBacklog).
@@ -78,6 +82,7 @@ class LaneStamps {
     std::size_t written_bytes = 0;
 
     Stamp last() const { return entries.empty() ? before : entries.back().place.stamp; }
+    Stamp last_below(Offset offset) const;
   };
 
   void keep_only(const std::vector<TopicPartition>& partitions);

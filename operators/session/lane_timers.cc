@@ -117,7 +117,7 @@ class TimedAttempt {
     const std::string event_id = fmt::format("{}/timer/{}/{}", record_.partition.topic, time,
                                              record_.record.key.view_or_empty());
     return on_timer({record_.partition, timer, record_.session, record_.attempt, event_id,
-                     record_.fence, record_.trace},
+                     record_.fence, record_.trace, record_.is_replay},
                     session_);
   }
 
@@ -179,6 +179,11 @@ Status set_lane_timer(SessionContext& session, Timestamp time) {
 Status cancel_lane_timer(SessionContext& session, Timestamp time) {
   WEIR_TRY_ASSIGN(LaneTimes times, read_lane_times(session));
   return std::erase(times, time) == 0 ? Status() : write_lane_times(session, times);
+}
+
+Result<Timestamp> first_lane_timer(SessionContext& session) {
+  WEIR_TRY_ASSIGN(const LaneTimes times, read_lane_times(session));
+  return times.empty() ? INT64_MAX : times.front();
 }
 
 SessionHandler with_lane_timers(SessionHandler handler, TimerClock clock, SessionHandler on_timer) {

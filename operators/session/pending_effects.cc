@@ -172,6 +172,15 @@ bool PendingEffects::read(StateWrite& entry) const {
   return true;
 }
 
+bool PendingEffects::splits_batch(const CommitReach& reach) const {
+  const MutexLock lock(mutex_);
+  return std::ranges::any_of(records_, [&](const auto& entry) {
+    const auto& [first, effects] = entry;
+    return effects.batch_last != kNoOffset &&
+           reach.contains(first, effects) != reach.contains(effects.batch_last, effects);
+  });
+}
+
 PendingEffects::Records PendingEffects::take(CommitReach reach) {
   Records taken;
   const Offset last =

@@ -49,8 +49,9 @@ struct RecordEffects {
   std::uint64_t lane_hash = 0;  // lane_hash() of its session
   std::vector<OutputRecord> outputs;
   std::vector<StateWrite> state;
-  std::uint64_t sequence = 0;  // the order of PendingEffects::add()
-  Offset step_of = kNoOffset;  // PendingEffects::add_step()
+  std::uint64_t sequence = 0;     // the order of PendingEffects::add()
+  Offset step_of = kNoOffset;     // PendingEffects::add_step()
+  Offset batch_last = kNoOffset;  // the last record, if the attempt took several
 
   std::size_t bytes() const;
 };
@@ -62,7 +63,10 @@ struct CommitReach {
   std::optional<FinishedRecords> ahead;
 
   bool contains(Offset offset, const RecordEffects& effects) const {
-    return offset < end || (ahead.has_value() && ahead->contains(offset, effects.lane_hash));
+    return contains(offset, effects.lane_hash);
+  }
+  bool contains(Offset offset, std::uint64_t session) const {
+    return offset < end || (ahead.has_value() && ahead->contains(offset, session));
   }
 };
 
@@ -89,6 +93,8 @@ class PendingEffects {
   // Copies the latest uncommitted value and timestamp of `entry.key`. False if there is none.
   bool read(StateWrite& entry) const;
 
+  // Whether `reach` has only a part of some batch.
+  bool splits_batch(const CommitReach& reach) const;
   // The result stays visible to read() and must be passed to put_back() or settle().
   Records take(CommitReach reach);
   // Their transaction was aborted.

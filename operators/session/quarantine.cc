@@ -273,7 +273,7 @@ Status Quarantine::store(const RecordView& record, std::uint64_t sequence,
   if (headers.view().last(kEventId).value_or(NullableBytes()).is_null()) {
     headers.add(kEventId, ByteView(event_id_of(partition_.source, record)));
   }
-  RecordView identified = record;
+  RecordView identified = partition_.as_in_source(record);
   identified.headers = headers.view();
   const std::string bytes = encode_held_record(identified);
   // Half of a store in memory is left to the handlers, or a release could not succeed.

@@ -63,10 +63,12 @@ class Quarantine {
   Quarantine(const SessionShared& shared, SessionPartition& partition, NullableBytes session)
       : shared_(shared), partition_(partition), session_(session) {}
 
-  // False for nearly all records, and cheap.
+  // Whether a quarantine or a redrive may affect the record. False for nearly all, and cheap.
+  // The turn is checked first, because the record before it may quarantine the session.
   static bool may_concern(const SessionPartition& partition, const RecordView& record,
                           NullableBytes session) {
-    return (partition.state != nullptr && partition.quarantined.may_contain(session)) ||
+    return partition.redrive.has_value() || partition.awaits_turn(record, session) ||
+           (partition.state != nullptr && partition.quarantined.may_contain(session)) ||
            (!record.headers.empty() && record.headers.last(kQuarantineTicket).has_value());
   }
   // Fills the partition's filter, once.

@@ -1,4 +1,5 @@
 #include "operators/commit/redriven_letters.h"
+#include "operators/session/dead_letter_reader.h"
 #include "operators/session/quarantine_format.h"
 #include "operators/session/redrive_sender.h"
 
@@ -19,20 +20,24 @@ namespace {
 class Redrive {
  public:
   Redrive(Backend& log, const RedriveOptions& options, const OnRedrive& on_redrive)
-      : log_(log), options_(options), on_redrive_(on_redrive), sender_(log, options.topic) {}
+      : options_(options),
+        on_redrive_(on_redrive),
+        routes_(log, options.target, options.on_warning),
+        sender_(log, options.topic, routes_) {}
 
   Result<RedriveResult> run() {
     if (options_.executes) {
       WEIR_TRY(sender_.open());
     }
     // Unfiltered by reason: a letter that is left out holds back those behind it.
-    const Status read =
-        read_dead_letters(log_, options_.topic, {.session = options_.filter.session, .reason = {}},
-                          [this](const StoredDeadLetter& letter) { return take(letter); });
+    const Status read = sender_.read(
+        {.session = options_.filter.session, .reason = {}, .group = options_.filter.group},
+        [this](const StoredDeadLetter& letter) { return take(letter); });
     // Also behind an error: what was sent is not to be sent again.
     const Status marked = sender_.flush();
     WEIR_TRY(Status(marked));
     WEIR_TRY(Status(read));
+    result_.destinations = routes_.destinations();
     return result_;
   }
 
@@ -56,43 +61,70 @@ class Redrive {
       }
       return {};
     }
+    if (repeats_earlier(letter)) {
+      ++result_.already;
+      return options_.executes ? mark_sent(letter) : Status();
+    }
+    WEIR_TRY_ASSIGN(const RedriveRoutes::Route route, routes_.route_of(letter));
     if (options_.executes) {
-      Status sent = sender_.send(letter);
+      Status sent = sender_.send(letter, route.topic);
       if (!sent.ok() && (sent.error().code() == Errc::kRecordTooLarge ||
                          sent.error().code() == Errc::kInvalidRecord)) {
         hold(letter);
         ++result_.held;
-        on_redrive_(letter,
-                    fmt::format("{} refuses it: {}", letter.source->topic, sent.error().message()));
+        on_redrive_(letter, fmt::format("{} refuses it: {}", route.topic, sent.error().message()));
         return {};
       }
       WEIR_TRY(std::move(sent));
-      WEIR_TRY(sender_.mark(letter.partition, letter.record.offset, record_checksum(letter.record),
-                            kMarkSent));
+      WEIR_TRY(mark_sent(letter));
     }
+    routes_.note_sent(letter, route);
     ++result_.redriven;
-    on_redrive_(letter, {});
+    StoredDeadLetter routed = letter;
+    routed.destination = route.topic;
+    on_redrive_(routed, {});
     return {};
   }
 
-  // The session's name; letters of no session are one by partition.
+  Status mark_sent(const StoredDeadLetter& letter) {
+    return sender_.mark(letter.partition, letter.record.offset, record_checksum(letter.record),
+                        kMarkSent);
+  }
+
+  // A group that crashes before its commit can write its dead letters again. A quarantine
+  // recognizes repeats itself.
+  bool repeats_earlier(const StoredDeadLetter& letter) {
+    if (letter.group.empty() || letter.source_offset.empty() || has_quarantine_ticket(letter)) {
+      return false;
+    }
+    RecordView content = letter.record;
+    // Only a task's letter always has its record's time. The records that a join releases share
+    // an offset, and may differ in nothing else.
+    if (!letter.is_from_pipeline || is_of_export(letter)) {
+      content.timestamp = kNoTimestamp;
+    }
+    const std::string id = fmt::format("{}/{}/{}/{}", letter.group, letter.source->to_string(),
+                                       letter.source_offset, record_checksum(content));
+    return !sent_records_.insert(id).second;
+  }
+
+  // The session's group and name; letters of no session are one by partition.
   static std::string session_of(const StoredDeadLetter& letter) {
-    return letter.session.is_null() ? fmt::format("-{}", letter.partition.partition.value())
-                                    : fmt::format("+{}", letter.session.view());
+    return letter.session.is_null()
+               ? fmt::format("{}\n-{}", letter.group, letter.partition.partition.value())
+               : fmt::format("{}\n+{}", letter.group, letter.session.view());
   }
   // Written for an error in a punctuator or behind the record cache.
   static bool lacks_record(const StoredDeadLetter& letter) {
     return letter.is_from_pipeline && letter.record.key.is_null() && letter.record.value.is_null();
   }
-  static bool has_ticket(const StoredDeadLetter& letter) {
-    return !letter.is_from_pipeline && QuarantineTicket::read(letter.record.headers).has_value();
-  }
   // The processor keeps the order of a quarantine, and any later copy releases it.
   static bool may_be_passed(const StoredDeadLetter& letter) {
-    return has_ticket(letter) && (letter.reason == "quarantined" || !can_reach_session(letter));
+    return has_quarantine_ticket(letter) &&
+           (letter.reason == "quarantined" || !can_reach_session(letter));
   }
   void hold(const StoredDeadLetter& letter) {
-    if (!lacks_record(letter) && !may_be_passed(letter)) {
+    if (!lacks_record(letter) && !may_be_passed(letter) && !letter.has_stopped_pipeline) {
       held_sessions_.insert(session_of(letter));
     }
   }
@@ -101,12 +133,17 @@ class Redrive {
     if (lacks_record(letter)) {
       return std::string("it reports an error that had no input record");
     }
+    if (letter.has_stopped_pipeline && options_.target == RedriveTarget::kGroup) {
+      return std::string(
+          "it stopped its application, which reads it again from its input; if you have moved "
+          "the offset past it, use --to-source");
+    }
     if (!letter.source.has_value()) {
       return std::string(
           "it has no __session.dlq.topic and .partition to go back to, nor those of "
           "__streams.errors");
     }
-    if (has_ticket(letter) ? !can_reach_session(letter) : letter.is_value_omitted) {
+    if (has_quarantine_ticket(letter) ? !can_reach_session(letter) : letter.is_value_omitted) {
       return std::string("its value was too large for the dead-letter topic and is not in it");
     }
     if (letter.redrive_count >= options_.redrives_max) {
@@ -121,16 +158,21 @@ class Redrive {
     if (letter.source->partition.value() >= partitions) {
       return fmt::format("{} does not exist", letter.source->to_string());
     }
+    WEIR_TRY_ASSIGN(const RedriveRoutes::Route route, routes_.route_of(letter));
+    if (!route.obstacle.empty()) {
+      return route.obstacle;
+    }
     return held_sessions_.contains(session_of(letter))
                ? std::string("an earlier dead-letter record of its session is held")
                : std::string();
   }
 
-  Backend& log_;
   const RedriveOptions& options_;
   const OnRedrive& on_redrive_;
+  RedriveRoutes routes_;
   RedriveSender sender_;
   std::unordered_set<std::string> held_sessions_;
+  std::unordered_set<std::string> sent_records_;  // one for each that this run has sent
   RedriveResult result_;
 };
 

@@ -19,7 +19,9 @@ namespace {
 class Discard {
  public:
   Discard(Backend& log, const DiscardOptions& options)
-      : log_(log), options_(options), sender_(log, options.topic) {}
+      : options_(options),
+        routes_(log, options.target, options.on_warning),
+        sender_(log, options.topic, routes_) {}
 
   Result<DiscardResult> run() {
     if (options_.executes) {
@@ -30,6 +32,7 @@ class Discard {
     const Status marked = sender_.flush();
     WEIR_TRY(Status(released));
     WEIR_TRY(Status(marked));
+    result_.destinations = routes_.destinations();
     return result_;
   }
 
@@ -50,13 +53,13 @@ class Discard {
   using Step = Status (Discard::*)(const StoredDeadLetter&, const QuarantineTicket&);
 
   Status read(Step step) {
-    return read_dead_letters(log_, options_.topic, {.session = options_.session, .reason = {}},
-                             [&](const StoredDeadLetter& letter) {
-                               const auto ticket = QuarantineTicket::read(letter.record.headers);
-                               return ticket.has_value() && !letter.is_from_pipeline
-                                          ? (this->*step)(letter, *ticket)
-                                          : Status();
-                             });
+    return sender_.read({.session = options_.session, .reason = {}, .group = options_.group},
+                        [&](const StoredDeadLetter& letter) {
+                          const auto ticket = QuarantineTicket::read(letter.record.headers);
+                          return ticket.has_value() && !letter.is_from_pipeline
+                                     ? (this->*step)(letter, *ticket)
+                                     : Status();
+                        });
   }
 
   Status survey(const StoredDeadLetter& letter, const QuarantineTicket& ticket) {
@@ -91,12 +94,18 @@ class Discard {
     const std::uint64_t last = options_.is_first_only ? first : session.last;
     session.is_released = true;
     --result_.held;
+    WEIR_TRY_ASSIGN(const RedriveRoutes::Route route, routes_.route_of(letter));
+    if (!route.obstacle.empty()) {
+      routes_.warn("a request to discard is not sent: " + route.obstacle);
+      return {};
+    }
+    routes_.note_sent(letter, route);
     ++result_.sessions;
     result_.records += last - first + 1;
     if (!options_.executes) {
       return {};
     }
-    WEIR_TRY(send(letter, last));
+    WEIR_TRY(send(letter, route.topic, last));
     for (const Unmarked& one : session.unmarked) {
       const bool is_given_up = one.sequence >= first && one.sequence <= last;
       WEIR_TRY(sender_.mark({options_.topic, one.partition}, one.offset, one.checksum,
@@ -105,7 +114,7 @@ class Discard {
     return {};
   }
 
-  Status send(const StoredDeadLetter& letter, std::uint64_t last) {
+  Status send(const StoredDeadLetter& letter, const std::string& topic, std::uint64_t last) {
     Headers headers(letter.record.headers);
     headers.add(kQuarantineDiscard, ByteView(std::to_string(last)));
     RecordView record = letter.record;
@@ -122,11 +131,13 @@ class Discard {
                          .error_class = {},
                          .error_message = {},
                          .redrive_count = letter.redrive_count,
-                         .is_value_omitted = letter.is_value_omitted});
+                         .is_value_omitted = letter.is_value_omitted,
+                         .group = letter.group},
+                        topic);
   }
 
-  Backend& log_;
   const DiscardOptions& options_;
+  RedriveRoutes routes_;
   RedriveSender sender_;
   std::map<std::uint64_t, Session> sessions_;  // by QuarantineTicket::id
   DiscardResult result_;

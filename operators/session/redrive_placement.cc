@@ -67,6 +67,7 @@ Status RedrivePlacement::read_group(const std::string& topic, const std::string&
   }
   WEIR_TRY_ASSIGN(const RecordedLayout layout, recorded_layout(log_.admin(), group, topic));
   past.families = layout.families;
+  past.grown_from = layout.grown_from;
   past.smallest =
       layout.grown_from > 0 ? std::min(past.smallest, layout.grown_from) : past.smallest;
   return {};
@@ -172,6 +173,41 @@ Result<PartitionId> RedrivePlacement::place(const StoredDeadLetter& letter,
         source.topic);
   }
   return source.partition;
+}
+
+Result<std::int32_t> RedrivePlacement::read_base(const std::string& topic,
+                                                 const std::string& group) {
+  Past past;
+  if (const Status read = read_group(topic, group, past);
+      !read.ok() && read.error().code() != Errc::kUnauthorized) {
+    return read.error();
+  }
+  return past.has_changelog ? past.families : past.grown_from;
+}
+
+Result<PartitionId> RedrivePlacement::place_for_group(const StoredDeadLetter& letter,
+                                                      const std::vector<PartitionOffsets>& source) {
+  const auto partitions = static_cast<std::int32_t>(source.size());
+  const auto has_records = [&](std::int32_t partition) {
+    return source[static_cast<std::size_t>(partition)].high_watermark > Offset(0);
+  };
+  WEIR_TRY_ASSIGN(const PartitionId home, place(letter, partitions));
+  if (letter.is_from_pipeline || home.value() >= partitions || has_records(home.value())) {
+    return home;
+  }
+  const std::pair<std::string, std::string> name(letter.source->topic, letter.group);
+  if (!bases_.contains(name)) {
+    WEIR_TRY_ASSIGN(bases_[name], read_base(name.first, name.second));
+  }
+  const std::int32_t base = bases_.at(name);
+  if (base == 0 || partitions % base != 0) {
+    return home;
+  }
+  std::int32_t count = partitions;
+  while (count > base && (partitions % count != 0 || !has_records(home.value() % count))) {
+    count -= base;
+  }
+  return PartitionId(home.value() % count);
 }
 
 }  // namespace weir::internal

@@ -24,6 +24,10 @@ class RedrivePlacement {
 
   // `partitions` is the source topic's count. Requires: the record has a source.
   Result<PartitionId> place(const StoredDeadLetter& letter, std::int32_t partitions);
+  // The same for a redrive topic, given the offsets of the source's partitions. A session stays
+  // with the ancestor of an added partition that is still empty, which its group may not have started.
+  Result<PartitionId> place_for_group(const StoredDeadLetter& letter,
+                                      const std::vector<PartitionOffsets>& source);
 
  private:
   // What the log tells about one input of one group.
@@ -32,6 +36,7 @@ class RedrivePlacement {
     std::vector<KeyHash> hashes;      // that its producers may use, most likely first
     std::int32_t families = 0;        // of the group; 0 if unknown
     std::int32_t smallest = 0;        // partition count that the topic has had
+    std::int32_t grown_from = 0;      // as in RecordedLayout
     bool has_changelog = false;
     // Those of `hashes` that explain the latest records, by the lowest count that was assumed.
     std::map<std::int32_t, std::vector<KeyHash>> fitting = {};
@@ -44,9 +49,13 @@ class RedrivePlacement {
   Result<std::vector<KeyHash>> possible_hashes(const TopicPartition& source, NullableBytes key,
                                                std::int32_t least, std::int32_t most, Past& past);
 
+  // The partition count from which the sessions of a group have spread by multiples, or 0.
+  Result<std::int32_t> read_base(const std::string& topic, const std::string& group);
+
   Backend& log_;
   std::optional<PlanRegistry> registry_;
-  std::map<std::pair<std::string, std::string>, Past> pasts_;  // by topic and group
+  std::map<std::pair<std::string, std::string>, Past> pasts_;          // by topic and group
+  std::map<std::pair<std::string, std::string>, std::int32_t> bases_;  // likewise
 };
 
 }  // namespace weir::internal

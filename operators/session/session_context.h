@@ -20,7 +20,13 @@ class ScopedContext : public Base {
         started_(handler_timeout > Duration::zero() ? clock.monotonic() : MonotonicTime()) {}
   Result<NullableBytes> get(ByteView name) override { return scope_.get(name); }
   Status put(ByteView name, NullableBytes value) override { return scope_.put(name, value); }
+  void use_value_type(ByteView name, LayoutFunction layout) override {
+    scope_.use_value_type(name, layout);
+  }
   bool has_expiring_state() const override { return scope_.has_ttl(); }
+  bool has_newer_record() const override { return scope_.has_newer_record(); }
+  std::span<const RecordView* const> waiting() const override { return scope_.waiting(); }
+  void take_waiting(std::size_t count) override { scope_.take_waiting(count); }
   Status emit(std::uint32_t output, const RecordRef& record) override {
     if (trace_ == nullptr || has_own_trace(record.headers)) {
       return scope_.emit(output, record);

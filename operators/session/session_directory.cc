@@ -3,6 +3,7 @@
 #include "operators/commit/session_keys.h"
 #include "operators/session/session_partition.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
@@ -45,7 +46,7 @@ Result<SessionHost> SessionDirectory::open(const SessionProcessorOptions& option
   if (!id.ok()) {
     WEIR_WARN(
         "state_dir is not writable, so session state must fit in memory group={} error=\"{}\"",
-        options.group, id.error().to_string());
+        options.group, plain_error_text(id.error()));
     return SessionHost();
   }
   if (has_store(options)) {

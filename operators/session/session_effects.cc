@@ -2,10 +2,12 @@
 
 #include "operators/commit/session_keys.h"
 #include "operators/session/applied_mark.h"
+#include "operators/session/dead_letter_headers.h"
 #include "operators/session/lane_stamps.h"
 #include "operators/session/output_queue.h"
 #include "operators/session/session_guards.h"
 
+#include <weir/operators/internal/lane_timers.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/session_hash.h>
 
@@ -22,9 +24,40 @@ namespace {
 // Of a name with its value: a changelog takes records of a MiB (max.message.bytes).
 constexpr std::size_t kStateBytesMax = 1'000'000;
 
+// Neither the wake-up of a timer nor a redriven record, which each need an attempt of their own.
+bool is_new_input(const RecordView& record) {
+  const auto has = [&](std::string_view name) { return record.headers.last(name).has_value(); };
+  return record.headers.empty() ||
+         !(has(kLaneWakeHeader) || has(kRedriveCount) || has(kQuarantineTicket));
+}
+
+bool points_to_new_input(const RecordView* record) {
+  return is_new_input(*record);
+}
+
 }  // namespace
 
+bool SessionEffects::Scope::has_newer_record() const {
+  return runs_ != nullptr &&
+         (std::ranges::any_of(attempt_.waiting.subspan(taken_), points_to_new_input) ||
+          runs_->has_queued(attempt_.run, is_new_input));
+}
+
+std::span<const RecordView* const> SessionEffects::Scope::waiting() const {
+  return attempt_.waiting.first(step_ == nullptr ? offered_ : 0U);
+}
+
+void SessionEffects::Scope::take_waiting(std::size_t count) {
+  taken_ = static_cast<std::uint16_t>(std::min(count, waiting().size()));
+}
+
 std::optional<Outcome> SessionEffects::Scope::judge_quarantine() {
+  if (partition_->awaits_turn(*attempt_.record, attempt_.session)) {
+    return wait_for_turn();
+  }
+  if (partition_->redrive.has_value()) {
+    redriven_ = std::make_shared<RecordView>(partition_->as_in_source(*attempt_.record));
+  }
   Result<QuarantineVerdict> verdict =
       Quarantine(*shared_, *partition_, attempt_.session).judge(*attempt_.record);
   if (!verdict.ok()) {
@@ -79,8 +112,9 @@ Status SessionEffects::Scope::check_state_use() {
 // An unordered record is a session of its own, named by an offset that its whole family has.
 std::string SessionEffects::Scope::value_key(ByteView name) const {
   std::string key = session_key(attempt_.session, SessionKeyKind::kValue, name);
-  if (!partition_->is_lead() && is_own_session(shared_->options, attempt_.session, record())) {
-    key += fmt::format("@{}", partition_->source.partition.value());
+  if (!partition_->is_lead() &&
+      is_own_session(shared_->options, attempt_.session, *attempt_.record)) {
+    key += fmt::format("@{}", partition_->member().value());
   }
   return key;
 }
@@ -136,9 +170,10 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
     added.session_hash.reset();
   }
   if (LaneStamps* stamps = shared_->host.stamps; stamps != nullptr) {
-    stamps->stamp({partition_->source, attempt_.record->offset, attempt_.session.view_or_empty()},
-                  outputs_.back().timestamp, record.key.size() + record.value.size(),
-                  outputs_.back().headers);
+    stamps->stamp(
+        {partition_->read_from(), attempt_.record->offset, attempt_.session.view_or_empty()},
+        outputs_.back().timestamp, record.key.size() + record.value.size(),
+        outputs_.back().headers);
   }
   return {};
 }
@@ -195,7 +230,14 @@ SessionEffects::Scope SessionEffects::begin_attempt(const Attempt& attempt) {
     cached = shared_.partitions.get(attempt.partition);
   }
   WEIR_ASSERT(cached != nullptr);  // on_assigned() comes before the first attempt
-  return {shared_, contexts_, cached, attempt};
+  Scope scope(shared_, contexts_, cached, attempt, runs_);
+  if (!attempt.waiting.empty() && is_new_input(*attempt.record)) {
+    const auto end = std::ranges::find_if(attempt.waiting, [&](const RecordView* record) {
+      return !is_new_input(*record) || cached->awaits_turn(*record, attempt.session);
+    });
+    scope.offered_ = static_cast<std::uint16_t>(end - attempt.waiting.begin());
+  }
+  return scope;
 }
 
 Status SessionEffects::check_writes(const Scope& scope) const {
@@ -225,7 +267,8 @@ bool SessionEffects::add_pending(Scope& scope) {
   const Attempt& attempt = scope.attempt_;
   RecordEffects effects{.lane_hash = lane_hash(attempt.session),
                         .outputs = std::move(scope.outputs_),
-                        .state = std::move(scope.writes_)};
+                        .state = std::move(scope.writes_),
+                        .batch_last = scope.taken_ == 0 ? kNoOffset : scope.last_offset()};
   if (scope.step_ == nullptr) {
     return partition.pending.add(attempt.record->offset, std::move(effects));
   }
@@ -244,6 +287,8 @@ bool SessionEffects::add_pending(Scope& scope) {
 
 void SessionEffects::discard(const Scope& scope) {
   step_ = scope.step_;
+  taken_ = scope.taken_;
+  redriven_ = scope.redriven_;
   if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
     refusal_ = scope.admission_;
   }
@@ -251,6 +296,8 @@ void SessionEffects::discard(const Scope& scope) {
 
 Status SessionEffects::promote(Scope scope) {
   step_ = scope.step_;
+  taken_ = scope.taken_;
+  redriven_ = scope.redriven_;
   if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
     discard(scope);
     return scope.admission_->cause;
@@ -267,7 +314,8 @@ Status SessionEffects::promote(Scope scope) {
   if (shared_.options.skips_applied && !scope.is_applied_ && is_finished) {
     std::string key = session_key(attempt.session, SessionKeyKind::kApplied, {});
     WEIR_TRY_ASSIGN(const NullableBytes mark, scope.read(key));
-    scope.write(std::move(key), ByteView(with_applied_offset(partition, mark, offset)));
+    scope.write(std::move(key),
+                ByteView(with_applied_offset(partition, mark, scope.last_offset())));
   }
   const std::size_t outputs = scope.outputs_.size();
   // Without pending effects, a gap timeout could quarantine a record that has just succeeded.

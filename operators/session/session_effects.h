@@ -30,15 +30,26 @@ class SessionEffects {
     SerdeContext* serde_context(std::optional<std::uint32_t> output, RecordSide side,
                                 const void* type);
     void note_serde_failure(const Error& error);
+    void use_value_type(ByteView name, LayoutFunction layout) {
+      if (const Status used = partition_->use_value_type(name, layout); !used.ok()) {
+        note_serde_failure(used.error());
+      }
+    }
+    bool has_newer_record() const;
+    std::span<const RecordView* const> waiting() const;
+    void take_waiting(std::size_t count);
     const std::shared_ptr<SessionPartition>& partition() const { return partition_; }
     bool has_ttl() const { return shared_->options.lanes.state_ttl > Duration::zero(); }
     // For an attempt that is never resumed. Views that get() has returned stay valid.
-    void release_partition() { partition_.reset(); }
+    void release_partition() {
+      partition_.reset();
+      runs_ = nullptr;
+    }
     // The assignment in which the attempt started has ended.
     bool is_revoked() const { return !partition_->is_owned_in(attempt_.fence.epoch); }
     // The effects of this record, or of a later one of its session, are in the state already.
     Result<bool> is_applied();
-    // Applies the session's quarantine. An outcome: no handler runs.
+    // Applies the session's quarantine and redrives. An outcome: no handler runs.
     std::optional<Outcome> apply_quarantine() {
       return Quarantine::may_concern(*partition_, *attempt_.record, attempt_.session)
                  ? judge_quarantine()
@@ -46,24 +57,32 @@ class SessionEffects {
     }
     // The record for the handler: the attempt's, or a held one that it releases.
     const RecordView& record() const {
-      return step_ != nullptr && step_->held != nullptr ? step_->held->record : *attempt_.record;
+      if (step_ != nullptr && step_->held != nullptr) {
+        return step_->held->record;
+      }
+      return redriven_ != nullptr ? *redriven_ : *attempt_.record;
     }
 
    private:
     friend class SessionEffects;
     Scope(const SessionShared& shared, SerdeContexts& contexts,
-          std::shared_ptr<SessionPartition> partition, const Attempt& attempt)
+          std::shared_ptr<SessionPartition> partition, const Attempt& attempt, LaneRuns* runs)
         : shared_(&shared),
+          runs_(runs),
           contexts_(&contexts),
           partition_(std::move(partition)),
           attempt_(attempt) {}
     std::optional<Outcome> judge_quarantine();
+    Offset last_offset() const {
+      return (taken_ == 0 ? attempt_.record : attempt_.waiting[taken_ - 1U])->offset;
+    }
     Status check_state_use();
     std::string value_key(ByteView name) const;
     Result<NullableBytes> read(std::string key);
     void write(std::string key, NullableBytes value);
 
     const SessionShared* shared_;
+    LaneRuns* runs_;
     SerdeContexts* contexts_;
     std::shared_ptr<SessionPartition> partition_;  // an attempt may outlive the assignment
     Attempt attempt_;
@@ -72,12 +91,17 @@ class SessionEffects {
     std::forward_list<StateWrite> reads_;  // one per key; get() returns views of them
     std::optional<Outcome> admission_;     // of the first use of state, or of a serde outage
     std::shared_ptr<ReplayStep> step_;
-    bool is_applied_ = false;  // the mark is not set back
+    bool is_applied_ = false;                     // the mark is not set back
+    std::uint16_t offered_ = 0;                   // of Attempt::waiting
+    std::uint16_t taken_ = 0;                     // of waiting()
+    std::shared_ptr<const RecordView> redriven_;  // with its original offset
   };
 
   // `shared` outlives it.
   explicit SessionEffects(SessionShared& shared) : shared_(shared) {}
 
+  // `runs` outlives the attempts that begin from now on.
+  void set_runs(LaneRuns& runs) { runs_ = &runs; }
   Scope begin_attempt(const Attempt& attempt);
   // Errors: a topic rejects a record or the state is full, and nothing was written; kFenced (the
   // partition was revoked or the record was skipped); those of the sink.
@@ -90,6 +114,8 @@ class SessionEffects {
   std::optional<Attempt> take_overflow() { return std::exchange(overflow_, std::nullopt); }
   // Returns, once, the step of the scope that has just ended, which keeps its record() alive.
   std::shared_ptr<const ReplayStep> take_step() { return std::move(step_); }
+  // Outcome::taken of the scope that has just ended.
+  std::uint16_t taken() const { return taken_; }
   // Call before the worker becomes idle, so that it keeps no revoked store in memory.
   void release_partitions() { cached_.clear(); }
 
@@ -105,6 +131,9 @@ class SessionEffects {
   std::optional<Attempt> overflow_;
   std::optional<Outcome> refusal_;
   std::shared_ptr<const ReplayStep> step_;
+  LaneRuns* runs_ = nullptr;
+  std::uint16_t taken_ = 0;
+  std::shared_ptr<const RecordView> redriven_;  // of the last scope, whose span ends after it
 };
 
 static_assert(EffectScope<SessionEffects>);

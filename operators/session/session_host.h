@@ -30,6 +30,8 @@ struct SessionHost {
   MetricsRegistry* metrics = nullptr;    // for figures that SessionStatus lacks; null: its own
   // See Environment.
   std::function<Status()> before_commit = {};
+  std::function<Status()> while_draining = {};  // as in SessionEngine::Parts
+  bool logs_dead_letters = true;
 };
 
 // Exactly one of the two is set.

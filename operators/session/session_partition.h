@@ -1,8 +1,11 @@
 #pragma once
 
+#include "operators/commit/redrive_topic.h"
 #include "operators/session/pending_effects.h"
 #include "operators/session/quarantine_filter.h"
+#include "operators/session/redrive_turns.h"
 #include "operators/session/session_store.h"
+#include "operators/session/session_types.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
@@ -29,6 +32,26 @@ inline std::string changelog_of(const SessionProcessorOptions& options, const st
 inline std::string dead_letter_topic_of(const SessionProcessorOptions& options,
                                         const std::string& topic) {
   return options.dead_letter_topic.empty() ? topic + ".dlq" : options.dead_letter_topic;
+}
+
+// The input partition whose redriven records `partition` has; nullopt if it is an input itself.
+inline std::optional<TopicPartition> redriven_input(const SessionProcessorOptions& options,
+                                                    const TopicPartition& partition) {
+  if (partition.topic.ends_with(kRedriveSuffix)) {
+    for (const std::string& input : options.topics) {
+      if (partition.topic == redrive_topic_of(options.group, input)) {
+        return TopicPartition{input, partition.partition};
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+// LaneMap::extractor of the processor's own maps.
+inline std::uint16_t lane_map_extractor(const SessionProcessorOptions& options) {
+  return static_cast<std::uint16_t>(
+      options.lanes.extractor_id |
+      (options.lanes.has_unordered_null_sessions ? kUnorderedNullSessions : 0U));
 }
 
 inline bool is_exactly_once(const SessionProcessorOptions& options) {
@@ -63,7 +86,8 @@ inline SessionOptions engine_options(const SessionProcessorOptions& options) {
 }
 
 // What a worker needs of a partition between its assignment and its release. The partitions of a
-// family share the store, the quarantine and the fencing token of their lead.
+// family share the store, the quarantine and the fencing token of their lead, and so do their
+// partitions of the redrive topic.
 //
 // Threading: created and restored on the polling thread, then shared with all workers.
 struct SessionPartition {
@@ -78,24 +102,48 @@ struct SessionPartition {
         lead(std::move(its_lead)) {}
 
   TopicPartition source;
+  std::optional<TopicPartition> redrive;  // set if it has the redriven records of `source`
   Uuid source_id;
   std::int32_t families = 0;               // of its topic
   std::shared_ptr<SessionStore> state;     // null without has_store()
   SinkTopic changelog = 0;                 // in SessionTopics
   SessionGuard* guard = nullptr;           // null: its producers cannot split a session
   std::shared_ptr<SessionPartition> lead;  // null: it is the lead
+  SessionTypes* types = is_lead() ? nullptr : lead->types;  // null in lanes, and without state
   PendingEffects pending;
   QuarantineFilter own_quarantined;
   QuarantineFilter& quarantined = is_lead() ? own_quarantined : lead->quarantined;
+  RedriveTurns own_turns;
+  RedriveTurns& turns = is_lead() ? own_turns : lead->turns;
   FencingToken fence;  // of a lead; set before a record of its family is fetched
   // Set by the polling thread when it is given up: what still runs changes nothing durable.
   std::atomic<bool> is_retired{false};
   std::atomic<std::uint32_t> epoch{0};  // of this assignment, as in FencingToken
 
   bool is_lead() const { return lead == nullptr; }
+  // The partition to which the offsets of its attempts refer.
+  const TopicPartition& read_from() const { return redrive.has_value() ? *redrive : source; }
+  // Identifies it within its family.
+  PartitionId member() const {
+    return redrive.has_value() ? PartitionId(-1 - source.partition.value()) : source.partition;
+  }
+  // Whether the record must wait for one of its session on the other side of a redrive.
+  bool awaits_turn(const RecordView& record, NullableBytes session) const {
+    return turns.is_active() && !turns.may_run({lane_hash(session), member(), record.offset});
+  }
+  // The record with the offset that it had in the input.
+  RecordView as_in_source(RecordView record) const {
+    if (redrive.has_value()) {
+      record.offset = offset_header(record, "__session.dlq.offset", record.offset);
+    }
+    return record;
+  }
   FencingToken family_fence(FencingToken own) const { return is_lead() ? own : lead->fence; }
   bool is_owned_in(std::uint32_t assignment_epoch) const {
     return !is_retired && epoch == assignment_epoch;
+  }
+  Status use_value_type(ByteView name, LayoutFunction layout) const {
+    return types == nullptr ? Status() : types->use(name, layout);
   }
   // Sets the latest value and timestamp of `entry.key`, if there is one. Requires: a store.
   Status read(StateWrite& entry) const {

@@ -5,6 +5,7 @@
 #include "operators/session/family_source.h"
 #include "operators/session/lane_stamps.h"
 #include "operators/session/quarantine.h"
+#include "operators/session/redrive_group.h"
 #include "operators/session/session_changelog.h"
 #include "operators/session/session_directory.h"
 #include "operators/session/session_guards.h"
@@ -21,6 +22,7 @@
 #include <weir/runtime/cpu_meter.h>
 #include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/internal/host_process.h>
+#include <weir/runtime/internal/session_poll_interval.h>
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
@@ -28,6 +30,7 @@
 #include <weir/runtime/release_pacer.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>
@@ -58,8 +61,11 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
     if (has_transactions()) {
       lanes.writes_lane_map = true;  // what is committed ahead must be named until it is passed
     }
+    if (lanes.batch_records_max > 1) {
+      shared_.options.transaction = SessionTransaction::kBulk;  // a prefix would split batches
+    }
     const bool has_default_interval = lanes.commit_interval == SessionOptions().commit_interval;
-    if (is_exactly_once() && has_default_interval) {
+    if (is_exactly_once() && has_default_interval && shared_.host.application_id.empty()) {
       lanes.commit_interval = kTransactionInterval;
     }
     const bool may_commit_early = shared_.host.application_id.empty()
@@ -94,15 +100,11 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
       timeout = std::min(timeout, FamilyGroup::kHeldReviewInterval);
     }
     Status done = engine_->run_once(timeout);
-    if (done.ok() && transactions_ != nullptr) {
-      done = transactions_->failure();
-    }
-    if (done.ok() && has_store(options())) {
-      done = maintain_stores();
+    if (done.ok()) {
+      done = maintain();
     }
     if (done.ok()) {
       watch_progress();
-      status_file_->step(*this);
     } else {
       const MutexLock lock(mutex_);
       failure_ = done.error().to_string();
@@ -112,8 +114,6 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   Status close(SessionEngine::Close mode, Duration deadline) override {
     WEIR_TRY(check_attended());
     const UserCodeScope scope;
-    shared_.is_closing.store(mode == SessionEngine::Close::kDrainRunning,
-                             std::memory_order_relaxed);
     Status closed = engine_->close(mode, deadline);
     status_file_->write(status({.stuck_max = 0, .wait = Duration::zero()}));
     directory_.close().ignore("the changelog has the state");
@@ -131,7 +131,10 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
     return engine_->stuck(count_max);
   }
   std::vector<std::pair<TopicPartition, Offset>> positions() const override {
-    return engine_->positions();
+    auto all = engine_->positions();
+    std::erase_if(
+        all, [this](const auto& one) { return redriven_input(options(), one.first).has_value(); });
+    return all;
   }
   std::optional<MonotonicTime> next_due() const override { return engine_->next_due(); }
   Result<std::optional<std::string>> query_value(ByteView session, ByteView name,
@@ -149,6 +152,12 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   }
 
  private:
+  Status check_value_type(ByteView name, LayoutFunction layout,
+                          std::string_view topic) const override {
+    const auto found = topic.empty() ? types_.begin() : types_.find(topic);
+    return found == types_.end() ? Status() : found->second.check_query(name, layout);
+  }
+  Status open_types();
   const SessionProcessorOptions& options() const { return shared_.options; }
   bool is_exactly_once() const { return internal::is_exactly_once(options()); }
   bool has_transactional_outputs() const {
@@ -158,6 +167,7 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   bool reads_committed() const {
     return is_exactly_once() || options().isolation_level == "read_committed";
   }
+  SourceOptions source_options() const;
   GroupOptions member_options() const;
   Result<std::unique_ptr<Group>> make_member(const std::vector<SessionInput>& inputs);
   Status make_group(const std::vector<SessionInput>& inputs);
@@ -170,6 +180,7 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   void find_awaited_commits();
   void watch_progress();
   void add_metrics();
+  Status maintain();
   Status maintain_stores();
 
   const Pin log_;
@@ -177,12 +188,14 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   Backend& backend_;
   SessionDirectory directory_;  // unused within an application
   SessionGuards guards_;
+  std::map<std::string, SessionTypes, std::less<>> types_;  // by topic; constant once it is open
   SessionShared shared_;
   SessionTransactions* transactions_ = nullptr;  // owned by group_; null without transactions
   FamilyGroup* families_ = nullptr;              // owned by group_
   std::unique_ptr<CheckedGroup> group_;
   std::unique_ptr<FamilySource> source_;
-  std::unique_ptr<RecordSource> spill_source_;  // only with session.hot=spill
+  std::unique_ptr<RedriveSource> redrives_;
+  std::unique_ptr<RecordSource> spill_source_;  // not with session.hot=pause
   std::unique_ptr<SessionWriter> writer_;       // until the engine takes it
   // By number, until they are restored; workers and queries do not see them.
   std::map<std::uint32_t, std::shared_ptr<SessionPartition>> restoring_;
@@ -202,6 +215,14 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   MetricsRegistry::Handle stale_metric_;
 };
 
+SourceOptions SessionProcessorImpl::source_options() const {
+  SourceOptions reading{.read_committed = reads_committed()};
+  for (const std::string& input : options().topics) {
+    reading.read_committed_topics.push_back(redrive_topic_of(options().group, input));
+  }
+  return reading;
+}
+
 GroupOptions SessionProcessorImpl::member_options() const {
   GroupOptions member = options().member.value_or(GroupOptions());
   member.prefers_cooperative = true;
@@ -215,10 +236,20 @@ GroupOptions SessionProcessorImpl::member_options() const {
 
 Result<std::unique_ptr<Group>> SessionProcessorImpl::make_member(
     const std::vector<SessionInput>& inputs) {
+  GroupOptions chosen =
+      options().member.has_value() || backend_.is_shared() ? member_options() : GroupOptions();
+  if (chosen.max_poll_interval == GroupOptions().max_poll_interval) {
+    chosen.max_poll_interval = kSessionMaxPollInterval;
+  }
+  if (backend_.is_shared() && options().lanes.drain_max >= chosen.max_poll_interval) {
+    WEIR_WARN(
+        "a call that outlasts max.poll.interval.ms in a rebalance can run twice at once; raise "
+        "that "
+        "setting above session.rebalance.drain.max.ms, or lower the latter group={}",
+        options().group);
+  }
   WEIR_TRY_ASSIGN(std::unique_ptr<Group> member,
-                  options().member.has_value() || backend_.is_shared()
-                      ? backend_.make_group_member(options().group, member_options())
-                      : backend_.make_group(options().group));
+                  backend_.make_group_member(options().group, chosen));
   // An application closes its lanes and moves their state itself.
   const auto refit = [this](const TopicDescription& topic, const FamilyLayout& layout) {
     return shared_.host.families > 0 ? Result<std::int32_t>(layout.families)
@@ -241,7 +272,8 @@ Result<std::unique_ptr<Group>> SessionProcessorImpl::make_member(
     const MutexLock lock(mutex_);
     inputs_[topic.name] = topic.partitions;
   }
-  return std::unique_ptr<Group>(std::move(group));
+  return std::unique_ptr<Group>(
+      std::make_unique<RedriveGroup>(std::move(group), backend_, shared_));
 }
 
 Status SessionProcessorImpl::make_group(const std::vector<SessionInput>& inputs) {
@@ -251,14 +283,25 @@ Status SessionProcessorImpl::make_group(const std::vector<SessionInput>& inputs)
     transactions_ = transactions.get();
     group = std::move(transactions);
   }
-  WEIR_TRY_ASSIGN(auto source, backend_.make_source({.read_committed = reads_committed()}));
+  WEIR_TRY_ASSIGN(auto source, backend_.make_source(source_options()));
   if (shared_.host.stamps != nullptr) {
     source = shared_.host.stamps->wrap(std::move(source));
   }
   source_ = std::make_unique<FamilySource>(std::move(source), backend_, *families_, shared_,
                                            GrowthGateOptions{.read_committed = reads_committed()});
-  group_ =
-      std::make_unique<CheckedGroup>(std::move(group), backend_, shared_, *families_, *source_);
+  redrives_ = std::make_unique<RedriveSource>(*source_, backend_, shared_, source_options());
+  group_ = std::make_unique<CheckedGroup>(std::move(group), backend_, shared_, *families_, *source_,
+                                          *redrives_);
+  return {};
+}
+
+Status SessionProcessorImpl::open_types() {
+  // An application records the types of its lanes in its plan.
+  if (options().has_state && shared_.host.application_id.empty()) {
+    for (const std::string& topic : options().topics) {
+      WEIR_TRY(types_.try_emplace(topic, backend_, options(), topic).first->second.open());
+    }
+  }
   return {};
 }
 
@@ -294,11 +337,16 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
   }
   // Shared: a handler that outlives the hand-over still has it.
   auto opened = std::make_shared<SessionPartition>();
-  opened->source = partition;
+  numbers_[partition] = number;
+  opened->source = redriven_input(options(), partition).value_or(partition);
+  if (opened->source != partition) {
+    opened->redrive = partition;
+    restoring_[number] = std::move(opened);
+    return {};
+  }
   WEIR_TRY_ASSIGN(const TopicDescription topic, backend_.admin().describe_topic(partition.topic));
   opened->source_id = topic.id;
   opened->families = families_->layout(topic.name).families;
-  numbers_[partition] = number;
   {
     const MutexLock lock(mutex_);
     inputs_[topic.name] = topic.partitions;
@@ -308,6 +356,7 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
     const TopicPartition changelog{changelog_of(options(), partition.topic), partition.partition};
     WEIR_TRY_ASSIGN(const SinkTopicInfo known, shared_.topics.open(changelog.topic));
     opened->changelog = known.handle;
+    opened->types = types_.contains(topic.name) ? &types_.at(topic.name) : nullptr;
     WEIR_TRY_ASSIGN(opened->guard, guards_.guard_of(topic.name, opened->families));
     opened->state = std::make_shared<SessionStore>(options(), shared_.host, shared_.clock);
     WEIR_TRY(opened->state->open(backend_, changelog));
@@ -319,7 +368,7 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
 Result<RestoreStep> SessionProcessorImpl::restore_partition(std::uint32_t number) {
   std::shared_ptr<SessionPartition> partition = restoring_.at(number);
   if (const TopicPartition name = families_->lead_of(partition->source);
-      name != partition->source) {
+      name != partition->read_from()) {
     const auto found = numbers_.find(name);
     auto lead = found == numbers_.end() ? nullptr : shared_.partitions.get(found->second);
     if (lead == nullptr || lead->is_retired) {
@@ -327,6 +376,7 @@ Result<RestoreStep> SessionProcessorImpl::restore_partition(std::uint32_t number
                                       ", which has not started yet"};
     }
     partition = std::make_shared<SessionPartition>(partition->source, std::move(lead));
+    partition->redrive = restoring_.at(number)->redrive;
   } else if (partition->state != nullptr) {
     const std::uint64_t before = partition->state->restored_records();
     WEIR_TRY_ASSIGN(RestoreStep step, partition->state->restore());
@@ -349,7 +399,7 @@ void SessionProcessorImpl::release_partition(std::uint32_t number) {
   }
   const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(number);
   if (transactions_ != nullptr) {
-    transactions_->release(partition->source);
+    transactions_->release(partition->read_from());
   }
   shared_.partitions.retire(number);
   if (partition->state != nullptr && partition->is_lead()) {
@@ -363,7 +413,7 @@ void SessionProcessorImpl::find_awaited_commits() {
   if (!source_->is_waiting_for_commit() && !families_->holds_partitions()) {
     return;
   }
-  for (const auto& [partition, position] : engine_->positions()) {
+  for (const auto& [partition, position] : positions()) {
     if (source_->awaits(partition, position) || families_->awaits(partition, position)) {
       awaited_.push_back(numbers_.at(partition));
     }
@@ -387,6 +437,13 @@ void SessionProcessorImpl::watch_progress() {
                   now);
 }
 
+Status SessionProcessorImpl::maintain() {
+  WEIR_TRY(transactions_ != nullptr ? transactions_->failure() : Status());
+  WEIR_TRY(has_store(options()) ? maintain_stores() : Status());
+  status_file_->step(*this);
+  return {};
+}
+
 Status SessionProcessorImpl::maintain_stores() {
   const std::vector<std::shared_ptr<SessionPartition>> owned = shared_.partitions.with_state();
   for (const std::shared_ptr<SessionPartition>& partition : owned) {
@@ -398,7 +455,7 @@ Status SessionProcessorImpl::maintain_stores() {
 
 Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
   LaneStamps* const stamps = shared_.host.stamps;
-  parts.source = source_.get();
+  parts.source = redrives_.get();
   parts.start_offset = [this](const TopicPartition& partition) -> Result<Offset> {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
     return log.log_start;  // CheckedGroup has answered for all
@@ -407,11 +464,11 @@ Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
     return log.high_watermark;
   };
-  if (options().lanes.hot == HotSession::kSpill) {
+  if (options().lanes.hot != HotSession::kPause) {
     // Of what it reads only one session's records are taken: small pieces.
-    WEIR_TRY_ASSIGN(spill_source_, backend_.make_source({.poll_bytes_max = kSpillPollBytes,
-                                                         .partition_bytes_max = kSpillPollBytes,
-                                                         .read_committed = reads_committed()}));
+    SourceOptions rereading = source_options();
+    rereading.poll_bytes_max = rereading.partition_bytes_max = kSpillPollBytes;
+    WEIR_TRY_ASSIGN(spill_source_, backend_.make_source(rereading));
     if (stamps != nullptr) {
       spill_source_ = stamps->wrap_rereading(std::move(spill_source_));
     }
@@ -441,6 +498,13 @@ void SessionProcessorImpl::connect_partitions(SessionEngine::Parts& parts) {
   };
   parts.group_offsets = [this] { return backend_.admin().group_offsets(options().group); };
   parts.on_released = [this](std::uint32_t number) { release_partition(number); };
+  parts.while_draining = [this]() -> Status {
+    find_awaited_commits();
+    WEIR_TRY(maintain());
+    return shared_.host.while_draining ? shared_.host.while_draining() : Status();
+  };
+  parts.commits_only_prefix =
+      is_exactly_once() && options().transaction == SessionTransaction::kPrefix;
   // The engine commits a full partition without waiting for the interval.
   parts.is_full = [this](std::uint32_t number) {
     return std::ranges::count(awaited_, number) > 0 ||
@@ -475,6 +539,7 @@ Status SessionProcessorImpl::start() {
   if (shared_.host.application_id.empty() && has_transactions()) {
     WEIR_TRY_ASSIGN(shared_.host, directory_.open(options()));
   }
+  WEIR_TRY(open_types());
   WEIR_TRY(guards_.open(backend_, options(), shared_.host));
   WEIR_TRY(make_group(inputs));
   WEIR_TRY(open_outputs());
@@ -487,6 +552,7 @@ Status SessionProcessorImpl::start() {
   };
   parts.make_writer = [this] { return std::move(writer_); };
   parts.extractor = options().extractor;
+  parts.tenant_of = options().tenant_of;
   connect_partitions(parts);
   parts.lease = &shared_.lease;
   parts.release_pacer = release_pacer_.has_value() ? &*release_pacer_ : nullptr;
@@ -566,6 +632,13 @@ Result<std::unique_ptr<SessionProcessor>> open_sessions(Backend& backend, const 
   WEIR_TRY(HostOwned::check_process_of(backend));
   if (options.isolation_level == "read_committed" && !may_have_transactions(backend)) {
     options.isolation_level = "read_uncommitted";  // it need not know a last stable offset
+  }
+  if (options.topics.size() > 1) {
+    WEIR_WARN(
+        "each topic has its own sessions, so a key that is in several topics has separate state in "
+        "each and can be handled concurrently; for one session, merge the topics before in_lanes() "
+        "group={} topics={}",
+        options.group, fmt::join(options.topics, ","));
   }
   options.state_dir = absolute_path(options.files, options.state_dir);
   auto processor = std::make_unique<SessionProcessorImpl>(backend, clock, std::move(options),

@@ -3,6 +3,7 @@
 #include "operators/commit/session_keys.h"
 #include "operators/query/store_registry.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>
 
@@ -88,7 +89,7 @@ Result<RestoreStep> SessionStore::restore() {
 void SessionStore::checkpoint() {
   if (const Status written = lifecycle_->checkpoint(); !written.ok()) {
     WEIR_WARN("checkpoint of session state failed changelog={} error=\"{}\"",
-              changelog().to_string(), written.error().to_string());
+              changelog().to_string(), plain_error_text(written.error()));
   }
 }
 

@@ -53,8 +53,7 @@ SessionTransactions::SessionTransactions(Backend& log, SessionShared& shared,
       stamps_(shared.host.stamps),
       group_(std::move(group)),
       producer_(log, *group_, shared),
-      positions_(log, shared.clock, options_.group),
-      keeps_maps_in_topic_(is_exactly_once(options_)) {}
+      positions_(log, shared.clock, options_.group) {}
 
 Status SessionTransactions::join(std::vector<std::string> topics, std::string user_data,
                                  GroupListener& listener) {
@@ -63,7 +62,7 @@ Status SessionTransactions::join(std::vector<std::string> topics, std::string us
 }
 
 void SessionTransactions::own(std::shared_ptr<SessionPartition> partition) {
-  Owned& owned = owned_[partition->source];
+  Owned& owned = owned_[partition->read_from()];
   owned.partition = std::move(partition);
 }
 
@@ -72,7 +71,8 @@ void SessionTransactions::own(std::shared_ptr<SessionPartition> partition) {
 Status SessionTransactions::adopt(const TopicPartition& partition,
                                   std::optional<CommittedOffset>& committed) {
   Owned owned{.partition = {}, .committed = {}, .stored = committed};
-  if (options_.has_state && !options_.skips_applied) {
+  if (options_.has_state && !options_.skips_applied &&
+      !redriven_input(options_, partition).has_value()) {
     WEIR_TRY_ASSIGN(
         const bool is_corrected,
         positions_.correct(partition, changelog_of(options_, partition.topic), committed));
@@ -87,11 +87,8 @@ Status SessionTransactions::adopt(const TopicPartition& partition,
   const Result<CommitMetadata> metadata = decode_commit_metadata(owned.committed.metadata);
   if (metadata.ok() && !metadata->lane_map.empty()) {
     WEIR_TRY_ASSIGN(const LaneMap map, decode_lane_map(metadata->lane_map));
-    const std::uint16_t extractor = static_cast<std::uint16_t>(
-        options_.lanes.extractor_id |
-        (options_.lanes.has_unordered_null_sessions ? kUnorderedNullSessions : 0U));
     owned.ahead = reach_of(map);
-    if (map.form == LaneMap::Form::kSessions && map.extractor != extractor &&
+    if (map.form == LaneMap::Form::kSessions && map.extractor != lane_map_extractor(options_) &&
         owned.ahead != kNoOffset) {
       return Error(
           Errc::kInvalidConfig,
@@ -150,15 +147,22 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
     if (is_exactly_once(options_) && options_.transaction == SessionTransaction::kPrefix) {
       cut_above(map, owned.ahead);
       metadata.lane_map = encode_lane_map({&map, 1}, kLaneMapBytesMax);
+      part.offset.metadata = encode_commit_metadata(metadata);
     }
     part.ahead = reach_of(map);
     if (part.ahead != kNoOffset) {
       reach.ahead.emplace(std::move(map));
     }
   }
-  if (keeps_maps_in_topic_ || part.offset.metadata.size() > kCommitMetadataBytesMax) {
+  const bool has_map_topic = is_exactly_once(options_) && !owned.partition->redrive.has_value();
+  if (has_map_topic || keeps_maps_in_topic_ ||
+      part.offset.metadata.size() > kCommitMetadataBytesMax) {
     part.lane_map = take_lane_map(metadata);
     part.offset.metadata = encode_commit_metadata(metadata);
+  }
+  // The engine's LaneMapWindow prevents this, unless the short hashes of two sessions collide.
+  if (options_.lanes.batch_records_max > 1 && owned.partition->pending.splits_batch(reach)) {
+    return Error(Errc::kIo, "a commit of " + offset.first.to_string() + " would split a batch");
   }
   part.records = owned.partition->pending.take(std::move(reach));
   part.changes = last_writes(part.records);
@@ -177,15 +181,31 @@ Status SessionTransactions::send_outputs(const Part& part) {
   return {};
 }
 
-Status SessionTransactions::send_state(Part& part) {
+// Redriven records repeat the position of their input, because compaction may remove its last copy.
+Headers SessionTransactions::position_of(const Part& part, const std::vector<Part>& parts) const {
+  const SessionPartition& partition = *part.partition;
+  const auto headers = [&](const CommittedOffset& commit, ByteView lane_map) {
+    return state_position_headers(partition.source_id, partition.source.partition, commit,
+                                  lane_map);
+  };
+  if (const auto input = std::ranges::find(parts, partition.source, &Part::source);
+      input != parts.end()) {
+    return headers(input->offset, input->lane_map);
+  }
+  const auto input = owned_.find(partition.source);
+  return input != owned_.end() && !input->second.committed.metadata.empty()
+             ? headers(input->second.committed, {})
+             : Headers();
+}
+
+Status SessionTransactions::send_state(Part& part, const std::vector<Part>& parts) {
   if (part.changes.empty()) {
     return {};
   }
   const TopicPartition& changelog = part.partition->state->changelog();
   WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(changelog));
   part.changelog_end.topic = topic;  // a later part may reopen a topic that has grown
-  const Headers position = state_position_headers(part.partition->source_id, part.source.partition,
-                                                  part.offset, part.lane_map);
+  const Headers position = position_of(part, parts);
   RecordRef& last = part.changes.back();
   last.headers = position.view();
   if (!topics_.check(part.partition->changelog, last).ok()) {
@@ -200,7 +220,7 @@ Status SessionTransactions::send_lane_map(const Part& part) {
   if (part.lane_map.empty()) {
     return {};
   }
-  if (!is_exactly_once(options_)) {
+  if (!is_exactly_once(options_) || part.partition->redrive.has_value()) {
     WEIR_TRY(ensure_lane_map_topic(log_.admin(), options_.group, part.source.topic,
                                    options_.replication_factor));
   }
@@ -211,9 +231,12 @@ Status SessionTransactions::send_lane_map(const Part& part) {
   return producer_.committer().send(topic, maps.partition, {&record, 1});
 }
 
-Status SessionTransactions::send_effects(Part& part) {
+Status SessionTransactions::send_effects(Part& part, const std::vector<Part>& parts) {
+  if (part.partition != nullptr && part.partition->types != nullptr) {
+    WEIR_TRY(part.partition->types->record());
+  }
   WEIR_TRY(send_outputs(part));
-  WEIR_TRY(send_state(part));
+  WEIR_TRY(send_state(part, parts));
   return send_lane_map(part);
 }
 
@@ -257,7 +280,7 @@ Status SessionTransactions::write(std::vector<Part>& parts) {
     return may_recover ? std::move(begun) : fail(begun.error());
   }
   for (Part& part : parts) {
-    if (const Status sent = send_effects(part); !sent.ok()) {
+    if (const Status sent = send_effects(part, parts); !sent.ok()) {
       if (is_transient(sent.error().code())) {
         return abort_after(sent.error());
       }
@@ -300,7 +323,9 @@ Status SessionTransactions::handle_invalid_offsets(const std::vector<Part>& part
   if (std::ranges::all_of(parts, [](const Part& part) { return part.ahead == kNoOffset; })) {
     return error;
   }
-  if (std::exchange(keeps_maps_in_topic_, true)) {
+  const bool has_inline_map = std::ranges::any_of(
+      parts, [](const Part& part) { return part.ahead != kNoOffset && part.lane_map.empty(); });
+  if (std::exchange(keeps_maps_in_topic_, true) || (is_exactly_once(options_) && !has_inline_map)) {
     return fail(error);
   }
   return Error(Errc::kTimedOut, error.to_string());  // the engine retries this code

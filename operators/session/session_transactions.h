@@ -81,9 +81,10 @@ class SessionTransactions final : public Group {
   // Nothing: it is committed already.
   Result<std::optional<Part>> make_part(const PartitionOffset& offset);
   Status send_outputs(const Part& part);
-  Status send_state(Part& part);
+  Headers position_of(const Part& part, const std::vector<Part>& parts) const;
+  Status send_state(Part& part, const std::vector<Part>& parts);
   Status send_lane_map(const Part& part);
-  Status send_effects(Part& part);
+  Status send_effects(Part& part, const std::vector<Part>& parts);
   Status send_offsets(const std::vector<Part>& parts, const GroupMetadata& member);
   // Requires: send_state().
   Status find_changelog_ends(std::vector<Part>& parts);
@@ -113,7 +114,7 @@ class SessionTransactions final : public Group {
   std::map<TopicPartition, Owned> owned_;
   std::vector<Part> undecided_;                 // of a commit whose outcome is unknown
   std::optional<MonotonicTime> refused_since_;  // the group has refused every commit since
-  bool keeps_maps_in_topic_;                    // however short they are
+  bool keeps_maps_in_topic_ = false;            // however short they are
   Status failure_;
 };
 

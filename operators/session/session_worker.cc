@@ -146,6 +146,7 @@ void SessionWorker::run(LaneRuns& runs) {
       if (std::optional<Outcome> refusal = worker_.effects_.take_refusal()) {
         outcome = *std::move(refusal);
       }
+      outcome.taken = worker_.effects_.taken();
       count_end(worker_.shared_.counters, outcome);
       worker_.spans_.end(run, outcome);
       if (const auto step = worker_.effects_.take_step()) {
@@ -164,6 +165,7 @@ void SessionWorker::run(LaneRuns& runs) {
     SessionWorker& worker_;
   };
   Counting counting(runs, *this);
+  effects_.set_runs(runs);
   auto handler = [this](const Attempt& attempt, SessionEffects::Scope& scope) {
     return handle(attempt, scope);
   };

@@ -16,7 +16,7 @@ Result<std::unique_ptr<SessionWriter>> SessionWriter::open(Backend& backend,
                                                            SessionShared& shared) {
   std::unique_ptr<SessionWriter> writer(
       new SessionWriter(shared, std::make_unique<LetterSink>(shared.topics)));
-  if (!is_exactly_once(shared.options) && !has_quarantine(shared.options)) {
+  if (!is_exactly_once(shared.options) && !has_store(shared.options)) {
     SinkOptions options{.client_id = shared.options.group, .transactional_id = {}};
     if (backend.is_shared()) {
       // A process that resumes after a pause must not send what it had queued.
@@ -53,14 +53,6 @@ Status SessionWriter::flush() {
     partition->pending.seal(sequence);
   }
   return {};
-}
-
-bool SessionWriter::is_transactional(const DeadLetter& letter, SessionPartition& partition) const {
-  // A quarantine outlasts a change of session.on.exhausted.
-  return !direct_.has_value() ||
-         (partition.state != nullptr &&
-          (!Quarantine::load(partition).ok() ||
-           Quarantine::may_concern(partition, *letter.record, letter.session)));
 }
 
 bool SessionWriter::add_to_transaction(const DeadLetter& letter, SessionPartition& partition) {
@@ -103,8 +95,8 @@ bool SessionWriter::add_hold(const DeadLetter& letter, QuarantineHold hold,
     return false;
   }
   const Offset offset = letter.record->offset;
-  if (shared_.options.skips_applied && !effects.state.empty()) {
-    // After a rewind, the record would otherwise be held twice.
+  if (shared_.options.skips_applied) {
+    // After a rewind, the record would otherwise run beside its redrive, or be held twice.
     Result<StateWrite> mark = applied_mark(partition, letter.session, offset, shared_.clock.now());
     if (!mark.ok()) {
       return false;  // the engine repeats the write
@@ -125,8 +117,15 @@ bool SessionWriter::add_hold(const DeadLetter& letter, QuarantineHold hold,
 
 void SessionWriter::note_written(const DeadLetter& letter) {
   shared_.counters.dead_letters.fetch_add(1, std::memory_order_relaxed);
-  const TopicPartition source = shared_.partitions.get(letter.partition)->source;
-  log_.add(letter, source, dead_letter_topic_of(shared_.options, source.topic));
+  if (!shared_.host.logs_dead_letters) {
+    return;
+  }
+  const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(letter.partition);
+  const RecordView record = partition->as_in_source(*letter.record);
+  DeadLetter logged = letter;
+  logged.record = &record;
+  log_.add(logged, partition->source,
+           dead_letter_topic_of(shared_.options, partition->source.topic));
 }
 
 void SessionWriter::answer(RunId letter, bool ok, LaneRuns& runs) {
@@ -140,8 +139,10 @@ void SessionWriter::write(std::span<const DeadLetter> letters, LaneRuns& runs) {
   std::vector<DeadLetter> direct;
   for (const DeadLetter& letter : letters) {
     const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(letter.partition);
-    const bool is_owned = partition->is_owned_in(letter.epoch);
-    if (is_owned && is_transactional(letter, *partition)) {
+    // A gap timeout can strike before its turn.
+    const bool is_owned = partition->is_owned_in(letter.epoch) &&
+                          !partition->awaits_turn(*letter.record, letter.session);
+    if (is_owned && !direct_.has_value()) {
       answer(letter.id, add_to_transaction(letter, *partition), runs);
     } else if (is_owned && shared_.lease.is_held()) {
       direct.push_back(letter);

@@ -11,8 +11,8 @@
 namespace weir::internal {
 
 // Writes outputs and dead-letter records, so that neither they nor commits wait for a handler.
-// A dead-letter record joins the transaction of its input under exactly-once, and whenever it must
-// agree with the stored quarantine.
+// A dead-letter record joins the transaction of its input under exactly-once, and whenever there is
+// a store: a record that succeeds after a crash and is also redriven would change the state twice.
 //
 // Threading: confined to the engine's writer thread.
 class SessionWriter final : public LaneWorker {
@@ -35,7 +35,6 @@ class SessionWriter final : public LaneWorker {
         collector_(*collector),
         collected_(std::move(collector), shared.options, shared.partitions, shared.clock),
         log_(shared.clock) {}
-  bool is_transactional(const DeadLetter& letter, SessionPartition& partition) const;
   // These return false if the record must be written again.
   bool add_to_transaction(const DeadLetter& letter, SessionPartition& partition);
   bool add_hold(const DeadLetter& letter, QuarantineHold hold, SessionPartition& partition);

@@ -1,6 +1,7 @@
 #include "operators/session/status_file.h"
 
 #include <weir/operators/session_status.h>
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
@@ -81,7 +82,7 @@ void StatusFile::write(const SessionStatus& status) {
   }
   if (!written.ok() && !std::exchange(has_failed_, true)) {
     WEIR_WARN("{} is not written: {}", join_path(folder_, kSessionStatusFile),
-              written.error().to_string());
+              plain_error_text(written.error()));
   }
 }
 

@@ -1,9 +1,12 @@
 """weir dlq as a user runs it, on the letters of chat_sessions."""
 import json
+import subprocess
 import unittest
 
 import serve_test
 from support import TIMEOUT, Case
+
+REDRIVES = "travel-bot-chat-redrive"
 
 
 class Letters(Case):
@@ -52,7 +55,7 @@ class Letters(Case):
         again = self.redrive("--execute")
         self.assertEqual((again["redriven"], again["already"]), (0, count))
         sent = {}
-        for line in self.weir("consume", "chat", "-o", "json").splitlines():
+        for line in self.weir("consume", REDRIVES, "-o", "json").splitlines():
             record = json.loads(line)
             headers = dict(record["headers"])
             if "__session.dlq.redrive.count" in headers:
@@ -62,8 +65,14 @@ class Letters(Case):
         for letter in self.letters:
             expected.setdefault(letter["session"], []).append(letter["eventId"])
         self.assertEqual(sent, expected)
-        self.assertEqual(len(self.weir("consume", "chat").splitlines()), before + count)
+        self.assertEqual(len(self.weir("consume", "chat").splitlines()), before)
         self.assertTrue(all(letter["redriven"] for letter in self.list()))
+
+    def test_redrive_chooses_a_group_and_copies_to_the_source_on_request(self):
+        before = len(self.weir("consume", "chat").splitlines())
+        self.assertEqual(self.redrive("--execute", "--group", "other")["redriven"], 0)
+        self.redrive("--execute", "--group", "travel-bot", "--to-source")
+        self.assertEqual(len(self.weir("consume", "chat").splitlines()), before + len(self.letters))
 
     def test_mistakes(self):
         self.assert_fails(3, "nobody", arguments=("dlq", "list", "nobody"))
@@ -90,9 +99,26 @@ class Quarantine(Case):
         self.assertEqual(dlq("discard", "--first-only"), [{**expected, "discarded": sessions}])
         before = len(self.weir("consume", "chat").splitlines())
         self.assertEqual(dlq("discard", "--execute"), [{**expected, "executed": True}])
-        self.assertEqual(len(self.weir("consume", "chat").splitlines()), before + sessions)
+        self.assertEqual(len(self.weir("consume", "chat").splitlines()), before)
+        self.assertEqual(len(self.weir("consume", REDRIVES).splitlines()), sessions)
         self.assertTrue(all(letter["discarded"] and not letter["redriven"] for letter in dlq("list")))
         self.assertEqual(dlq("redrive", "--execute")[0]["redriven"], 0)
+
+
+class Reset(Case):
+    def test_only_a_reset_to_the_start_knows_that_a_repartitioned_record_runs_again(self):
+        for topic in ("lines", "dead"):
+            self.weir("topic", "create", topic, "--partitions", "1")
+        self.weir("produce", "lines", stdin=b"a\nb\n")
+        self.run_program("count_words", "--until-end", "--quiet")
+        errors = ("topic=my-count-counts-repartition", "partition=0", "offset=0", "exception=x", "stacktrace=x")
+        self.weir("produce", "dead", *(f"--header=__streams.errors.{error}" for error in errors),
+                  "--header=__weir.dlq.group=my-count", stdin=b"a\n")
+        self.assertIn(b"discard dead letters of dead", self.weir("app", "reset", "my-count"))
+        partial = subprocess.run(self.command("weir", "app", "reset", "my-count", "--to-offset", "1"),
+                                 capture_output=True, timeout=TIMEOUT, check=True)
+        self.assertNotIn(b"discard", partial.stdout)
+        self.assertIn(b"could apply them twice", partial.stderr)
 
 
 class RemoteRedrive(serve_test.ServeCase):

@@ -27,6 +27,11 @@ class ExportCase(support.Case):
                              "timestamp": rest[0] if rest else MARCH_1}) for key, value, *rest in records]
         self.weir("produce", topic, "--input-format", "json", stdin="\n".join(lines).encode() + b"\n")
 
+    def redrive(self, *arguments):
+        """Returns the number of records that were sent."""
+        result = self.weir("dlq", "redrive", "t.export.dlq", "--execute", "-o", "json", *arguments)
+        return json.loads(result)["redriven"]
+
     def start(self, *arguments):
         """Starts an export in the background. Its `errors()` returns what it has written to stderr."""
         self.started = getattr(self, "started", 0) + 1

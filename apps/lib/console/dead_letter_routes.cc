@@ -82,11 +82,17 @@ Result<std::optional<std::string>> posted_session(const Request& request) {
 }
 
 Result<RedriveOptions> posted_redrive(const Request& request) {
-  WEIR_TRY(request.check_body_members({"reason", "session", "maxRedrives"}));
+  WEIR_TRY(request.check_body_members({"reason", "session", "maxRedrives", "group", "to"}));
   RedriveOptions options{
       .topic = request.path("topic"), .filter = {}, .executes = request.executes()};
   WEIR_TRY_ASSIGN(options.filter.reason, request.body_text("reason"));
   WEIR_TRY_ASSIGN(options.filter.session, posted_session(request));
+  WEIR_TRY_ASSIGN(options.filter.group, request.body_text("group"));
+  WEIR_TRY_ASSIGN(const std::optional<std::string> to, request.body_text("to"));
+  if (to.has_value() && to != "group" && to != "source") {
+    return Error(Errc::kInvalidArgument, R"(to must be "group" or "source")");
+  }
+  options.target = to == "source" ? RedriveTarget::kSource : RedriveTarget::kGroup;
   WEIR_TRY_ASSIGN(const auto redrives,
                   request.body_integer("maxRedrives", {.min = 1, .max = INT32_MAX}));
   options.redrives_max = static_cast<std::uint32_t>(redrives.value_or(options.redrives_max));
@@ -113,10 +119,11 @@ Result<Json> post_redrive(Request& request) {
   Result<Json> result = report::run_redrive(bounded, options);
   if (options.executes) {
     dead_letter_index(request).invalidate();
+    const char* const to = options.target == RedriveTarget::kSource ? "source" : "group";
     request.describe_write(result.ok()
-                               ? fmt::format("{} records of {} to their source",
-                                             report::json_text((*result)["redriven"]), topic)
-                               : fmt::format("possibly some records of {} to their source", topic));
+                               ? fmt::format("{} records of {} to their {}",
+                                             report::json_text((*result)["redriven"]), topic, to)
+                               : fmt::format("possibly some records of {} to their {}", topic, to));
   }
   return result;
 }

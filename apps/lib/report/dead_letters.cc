@@ -222,7 +222,7 @@ Result<Json> run_redrive(BoundedBackend& log, const RedriveOptions& options) {
   const auto count = [&](const StoredDeadLetter& letter, std::string_view held) {
     if (held.empty()) {
       ++counted.redriven;
-      ++targets[letter.source->topic];
+      ++targets[std::string(letter.destination)];
       (letter.is_from_pipeline ? has_pipelines : has_sessions) = true;
     } else if (++counted.held <= kHeldLettersMax) {
       held_letters.push_back({{"partition", letter.partition.partition.value()},
@@ -231,7 +231,10 @@ Result<Json> run_redrive(BoundedBackend& log, const RedriveOptions& options) {
                               {"why", held}});
     }
   };
-  const Result<RedriveResult> result = redrive_dead_letters(log, options, count);
+  std::vector<std::string> warnings;
+  RedriveOptions reporting = options;
+  reporting.on_warning = [&](const std::string& text) { warnings.push_back(text); };
+  const Result<RedriveResult> result = redrive_dead_letters(log, reporting, count);
   if (!result.ok() && !log.has_interrupted(result.status())) {
     return result.error();
   }
@@ -245,6 +248,9 @@ Result<Json> run_redrive(BoundedBackend& log, const RedriveOptions& options) {
   });
   json["heldLetters"] = std::move(held_letters);
   json["warnings"] = redrive_warnings(has_sessions, has_pipelines);
+  for (const std::string& text : warnings) {
+    json["warnings"].push_back("Note: " + text + ".");
+  }
   return json;
 }
 

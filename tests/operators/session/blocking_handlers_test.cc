@@ -209,6 +209,7 @@ TEST_P(BlockingHandlers, AHandlerThatOutlivesItsPartitionHasNoEffect) {
 TEST_P(BlockingHandlers, TheAttemptLimitHoldsAcrossCleanRestarts) {
   prepare(1, 4);
   options.lanes.retry.attempts_max = 3;
+  options.lanes.retry.wait_max = Duration::zero();
   options.lanes.retry.backoff_base = Duration::zero();
   const auto handler = [this](const SessionRecord& record, SessionContext&) {
     EXPECT_EQ(record.attempt, ++calls);
@@ -216,7 +217,7 @@ TEST_P(BlockingHandlers, TheAttemptLimitHoldsAcrossCleanRestarts) {
   };
   send(1, "a");
   open(handler);
-  await([&] { return calls == 2; });
+  await([&] { return std::ranges::count(processor->stuck(1), 2U, &StuckRecord::failures) == 1; });
   close();
   open(handler);
   await([&] { return committed() == 1; });

@@ -11,6 +11,7 @@
 #include <atomic>
 #include <csignal>
 #include <filesystem>
+#include <thread>
 #include <unistd.h>
 
 namespace weir::blocking_lanes_test {
@@ -216,16 +217,79 @@ TEST_P(BlockingLanes, OnlyExactlyOnceOutputsWaitForTheCommit) {
 TEST_P(BlockingLanes, AttemptsCountAcrossACleanRestart) {
   create(1);
   lanes_.lanes.retry.attempts_max = 3;
+  lanes_.lanes.retry.wait_max = Duration::zero();
   lanes_.lanes.retry.elapsed_max = Duration::zero();
   send("fail", 1);
   start();
-  ASSERT_TRUE(eventually([&] { return calls_ == 2; }));
+  ASSERT_TRUE(
+      eventually([&] { return app_->session_status({}).at(0).report.signals.retries == 2; }));
   stop();
   start();
   ASSERT_TRUE(eventually([&] { return !world_.read("requests.dlq").empty(); }));
   stop();
   EXPECT_EQ(calls_, 3);
   EXPECT_EQ(world_.read("requests.dlq")["fail0"], Values{"fail"});
+}
+
+TEST_P(BlockingLanes, AHandlerThatTakesASpanGetsAHundredRecords) {
+  create(1);
+  lanes_.lanes.batch_wait = std::chrono::hours(1);
+  for (int i = 0; i < 100; ++i) {
+    send("ok", 1);
+  }
+  start([](std::span<const Message> batch, Lane& lane) {
+    lane.state() = std::ssize(batch);
+    return Outcome::ok();
+  });
+  ASSERT_TRUE(commits_sessions(1));
+  EXPECT_EQ(app_->store(kBot.store<Text>()).get("ok0").value(), 100);
+}
+
+TEST_P(BlockingLanes, ABlockedHandlerSeesANewerRecord) {
+  create(1);
+  send("ok", 1);
+  start([this](const Message& message, Lane& lane) {
+    EXPECT_FALSE(lane.has_newer_record());
+    const bool is_overtaken = ++calls_ == 1 && eventually([&] { return lane.has_newer_record(); });
+    return is_overtaken ? Outcome::ok() : count(message, lane);
+  });
+  ASSERT_TRUE(eventually([&] { return calls_ == 1; }));
+  send("ok", 1);
+  ASSERT_TRUE(commits_sessions(1));
+  stop();
+  EXPECT_EQ(calls_, 2);
+  EXPECT_EQ(world_.read("answers")["ok0"], Values{"1"});
+}
+
+TEST_P(BlockingLanes, TheTasksAroundThemRunWhileAStopWaitsForACall) {
+  create(1);
+  std::atomic<bool> is_stopping{false};
+  StreamBuilder builder;
+  builder.from(kRequests)
+      .map_values([](const Text& value) { return value; })
+      .in_lanes(kBot, {.lanes = {.workers = 2}},
+                [&](const Message& message, Lane& lane) {
+                  if (message.value == "block") {
+                    ++calls_;
+                    is_stopping = eventually([&] { return lane.is_stop_requested(); });
+                    is_released_.wait(false);
+                  }
+                  return count(message, lane);
+                })
+      .map_values([](const Text& value) { return value + "!"; })
+      .to(kAnswers);
+  app_.emplace(std::move(builder).build(), options_, *world_.log,
+               Environment{system_clock(), world_.files, *executor_});
+  ASSERT_TRUE(app_->start().ok());
+  send("block", 1);
+  ASSERT_TRUE(eventually([&] { return calls_ == 1; }));
+  std::thread stopper([this] { EXPECT_TRUE(app_->stop(std::chrono::minutes(10)).ok()); });
+  EXPECT_TRUE(eventually([&] { return is_stopping.load(); }));
+  send("ok", 1);
+  EXPECT_TRUE(eventually([&] { return world_.read("answers")["ok0"] == Values{"1!"}; }));
+  release();
+  stopper.join();
+  EXPECT_EQ(calls_, 1);
 }
 
 TEST_P(BlockingLanes, CoroutinesShareOneWorkerAndTheirStateIsReadable) {
@@ -289,6 +353,7 @@ TEST_F(BlockedAtSignal, AProcessorNamesTheSessionAndTheWayOut) {
   SessionProcessorOptions options;
   options.group = "bots";
   options.topics = {"requests"};
+  options.lanes.drain_max = std::chrono::seconds(1);
   const auto handler = [this](const SessionRecord&, SessionContext&) { return signal_and_block(); };
   const auto processor =
       SessionProcessor::open(*world_.log, system_clock(), options, handler).value();
@@ -302,6 +367,7 @@ TEST_F(BlockedAtSignal, AnApplicationNamesTheSessionAndTheWayOut) {
       .to(kAnswers);
   AppOptions options;
   options.application_id = "app";
+  options.session_settings = {{"session.rebalance.drain.max.ms", "1000"}};
   options.state_dir = ::testing::TempDir() + "weir-blocked-" + std::to_string(getpid());
   const Status ran = run_until_signal(std::move(builder).build(), options, *world_.log);
   std::filesystem::remove_all(options.state_dir);

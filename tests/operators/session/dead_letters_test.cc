@@ -155,7 +155,12 @@ TEST(SessionDeadLetters, AFailedWriteKeepsTheOffsetPendingAndTheSessionWaiting) 
   SessionWorld world;
   world.options.lanes.retry.backoff_base = std::chrono::milliseconds(200);
   world.options.lanes.retry.jitter = 0;
-  world.open(refuse_bad);
+  world.options.has_state = false;  // with state, the letter is part of the commit
+  world.open([](const SessionRecord& record, SessionContext& context) {
+    return record.record.value.view() == "bad"
+               ? Outcome::dead(broken())
+               : to_outcome(context.emit(0, {.value = record.record.value, .headers = {}}));
+  });
   world.send("s", "bad");
   world.send("s", "good");
   world.backend.fail_next(testing::MemoryBackend::FaultPoint::kFlush,

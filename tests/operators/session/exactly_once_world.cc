@@ -1,5 +1,7 @@
 #include "tests/operators/session/exactly_once_world.h"
 
+#include <weir/operators/dead_letters.h>
+
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -119,7 +121,7 @@ void ExactlyOnceWorld::run_to_end() {
   for (int i = 0; i < kRoundsMax; ++i) {
     const Status ran = run(1);
     ASSERT_TRUE(ran.ok()) << ran.error().to_string();
-    bool is_done = true;
+    bool is_done = !has_unfinished_redrive(*log, options.group, "chat").value();
     for (int partition = 0; partition < kPartitions; ++partition) {
       const TopicPartition chat{"chat", PartitionId(partition)};
       is_done = is_done &&

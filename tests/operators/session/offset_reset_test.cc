@@ -1,6 +1,7 @@
 #include "tests/operators/session/session_world.h"
 #include "tests/support/captured_log.h"
 
+#include <weir/operators/dead_letters.h>
 #include <weir/operators/internal/session_offsets.h>
 #include <weir/runtime/commit_metadata.h>
 
@@ -21,6 +22,7 @@ class SessionReset : public ::testing::TestWithParam<ProcessingGuarantee> {
     world.options.processing_guarantee = GetParam();
     world.options.transaction = SessionTransaction::kBulk;
     world.options.lanes.retry.on_exhausted = OnExhausted::kBlock;
+    world.options.lanes.retry.wait_max = Duration::zero();
   }
   void run() {
     world.open([this](const SessionRecord& record, SessionContext& session) {
@@ -131,6 +133,38 @@ TEST_P(SessionReset, SkipsAppliedAllowsABackwardMove) {
   EXPECT_TRUE(internal::check_sessions_may_replay(world.backend, "bots", "chat").ok());
   move_to(0);
   EXPECT_EQ(text_after_one_more(), "ad");
+}
+
+TEST_P(SessionReset, SkipsAppliedLeavesADeadLetterToItsRedrive) {
+  world.options.skips_applied = true;
+  world.send("k", "a");
+  world.open(
+      [](const SessionRecord&, SessionContext&) { return Outcome::dead(testing::broken()); });
+  world.run_ok();
+  world.close();
+  move_to(0);
+  world.send("k", "b");
+  run();
+  EXPECT_EQ(world.values("replies"), std::vector<std::string>{"b"});
+}
+
+TEST_P(SessionReset, ARedrivenRecordCarriesThePositionOfItsInput) {
+  world.send("k", "a");
+  world.send("k", "b");
+  world.open([](const SessionRecord& record, SessionContext& session) {
+    return record.record.value.view() == "a" ? Outcome::dead(testing::broken())
+                                             : testing::append(record, session);
+  });
+  world.run_ok();
+  world.close();
+  ASSERT_TRUE(redrive_dead_letters(world.backend, {"chat.dlq", {}, 3, true}, [](const auto&, auto) {
+              }).ok());
+  run();
+  const auto rows = world.backend.records({"bots-chat-session-changelog", PartitionId(0)});
+  ASSERT_EQ(rows.back().value, "ba");
+  // After the topic id: partition 0 and offset 2.
+  EXPECT_EQ(testing::header(rows.back(), "weir.position").substr(16, 12),
+            std::string(11, '\0') + '\2');
 }
 
 INSTANTIATE_TEST_SUITE_P(Guarantees, SessionReset,

@@ -74,7 +74,9 @@ TEST_F(Redrives, KeepTheEventIdAndTheirPartition) {
   execute();
   world.run_ok();
   EXPECT_EQ(ids, (std::vector<std::string>{"chat/1/0", "chat/1/0"}));
-  EXPECT_EQ(world.backend.records({"chat", PartitionId(1)}).size(), 2U);
+  EXPECT_EQ(world.backend.records({"chat", PartitionId(1)}).size(), 1U);
+  EXPECT_EQ(world.backend.admin().offsets({"bots-chat-redrive", PartitionId(1)})->log_start,
+            Offset(1));
 }
 
 TEST_F(Redrives, StopAfterThreeReturns) {

@@ -146,7 +146,8 @@ class GrowingSessions : public ::testing::TestWithParam<Mode> {
   void run_to_end() {
     for (int i = 0; i < kRoundsMax && !HasFatalFailure(); i += 4) {
       run(4);
-      if (std::ranges::all_of(up_to(partitions), [&](std::int64_t partition) {
+      if (!has_unfinished_redrive(*log, options.group, "chat").value() &&
+          std::ranges::all_of(up_to(partitions), [&](std::int64_t partition) {
             return lag(static_cast<std::int32_t>(partition)) == 0;
           })) {
         return;
@@ -240,9 +241,10 @@ class GrowingSessions : public ::testing::TestWithParam<Mode> {
     ASSERT_TRUE(log->make_group("bots").value()->commit(starts).ok());
     fences.clear();
   }
-  void redrive() const {
+  void redrive(RedriveTarget target = RedriveTarget::kGroup) const {
     const auto result = redrive_dead_letters(
-        *log, {.topic = "chat.dlq", .filter = {}, .redrives_max = 3, .executes = true},
+        *log,
+        {.topic = "chat.dlq", .filter = {}, .redrives_max = 3, .executes = true, .target = target},
         [](const auto&, std::string_view) {});
     ASSERT_TRUE(result.ok()) << result.error().to_string();
   }
@@ -572,7 +574,7 @@ TEST_P(GrowingGroup, ARedriveFollowsTheKeyAfterEveryKindOfGrowth) {
     for (const auto& [session, ignored] : sent) {
       before[session] = std::ranges::count(partitions_with(session), home(session, count).value());
     }
-    redrive();
+    redrive(RedriveTarget::kSource);
     run_to_end();
     number += 2;
     for (const auto& [session, ignored] : sent) {
@@ -583,6 +585,51 @@ TEST_P(GrowingGroup, ARedriveFollowsTheKeyAfterEveryKindOfGrowth) {
     }
     close();
   }
+}
+
+TEST_P(GrowingGroup, ARedriveReachesItsSessionAfterEveryKindOfGrowth) {
+  use_memory();
+  fails_for_good = true;
+  std::int64_t number = 0;
+  // By a multiple, by another number, and in order.
+  for (const std::int32_t count : {4, 5, 10}) {
+    for (std::uint64_t session = 0; session < kSessions; ++session) {
+      failing.emplace(name_of(session), number + 1);
+    }
+    open();
+    send_all();
+    send_all();
+    close();
+    failing.clear();
+    count == 10 ? grow(count) : grow_plainly(count);
+    open();
+    redrive();
+    run_to_end();
+    number += 2;
+    for (const auto& [session, ignored] : sent) {
+      EXPECT_EQ(handled[session], up_to(number)) << session << " with " << count;
+      EXPECT_TRUE(!options.has_state || stored(session, "count") == number);
+    }
+    close();
+  }
+}
+
+TEST_P(GrowingGroup, ARedriveBeforeAGrowthPrecedesTheAddedPartitions) {
+  const std::string session = moving(0, 4);
+  fails_for_good = true;
+  failing = {{session, 0}};
+  open();
+  send_all();
+  run_to_end();
+  fails_for_good = false;
+  redrive();
+  run(10);
+  grow(4);
+  send_all();
+  run(200);
+  EXPECT_EQ(handled[session], Numbers());
+  failing.clear();
+  expect_serial();
 }
 
 TEST_P(GrowingWithoutState, ARedriveDoesNotTakeCrc32ForMurmur2) {
@@ -596,7 +643,7 @@ TEST_P(GrowingWithoutState, ARedriveDoesNotTakeCrc32ForMurmur2) {
   send_all();
   close();
   grow_plainly(6);
-  redrive();
+  redrive(RedriveTarget::kSource);
   for (const auto& [session, count] : sent) {
     EXPECT_THAT(partitions_with(session), ::testing::UnorderedElementsAre(
                                               home(session, 2).value(), home(session, 6).value()));

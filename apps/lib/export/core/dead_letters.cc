@@ -1,5 +1,7 @@
 #include "apps/lib/export/core/dead_letters.h"
 
+#include <weir/runtime/internal/job_record.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,20 +10,71 @@
 namespace weir::exporting {
 namespace {
 
+constexpr std::string_view kFirstLetterHeader = "__streams.errors.exception";
+constexpr std::string_view kLetterTimestamp = "__weir.dlq.timestamp";
+constexpr std::string_view kLetterRedrives = "__session.dlq.redrive.count";
+
+// Returns -1 if there is none.
+template <class Number>
+Number number_in_header(const RecordView& record, std::string_view name) {
+  const ByteView text = record.headers.last(name).value_or(NullableBytes()).view_or_empty();
+  Number number = -1;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
 NullableBytes borrowed(const std::optional<std::string>& bytes) {
   return bytes ? NullableBytes(*bytes) : NullableBytes();
 }
 
 }  // namespace
 
-void DeadLetters::add(PartitionId partition, const RecordView& record, const Error& reason) {
+DeadLetters::DeadLetters(Backend& log, const ExportDestination& destination,
+                         const ExportOptions& options)
+    : log_(log),
+      source_topic_(options.topic),
+      topic_(options.dead_letter_topic.empty() ? options.topic + ".export.dlq"
+                                               : options.dead_letter_topic),
+      group_(internal::export_group(options.topic, destination.location(options.topic))),
+      accepts_redrives_(destination.accepts_redrives()) {}
+
+std::optional<RedrivenRecord> DeadLetters::restore(const RecordView& letter) {
+  RedrivenRecord record;
+  record.partition =
+      PartitionId(number_in_header<std::int32_t>(letter, "__streams.errors.partition"));
+  record.offset = Offset(number_in_header<std::int64_t>(letter, "__streams.errors.offset"));
+  if (record.partition.value() < 0 || record.offset < Offset(0)) {
+    return std::nullopt;
+  }
+  record.timestamp = number_in_header<Timestamp>(letter, kLetterTimestamp);
+  record.redrives = number_in_header<std::int64_t>(letter, kLetterRedrives);
+  record.key = letter.key.to_owned();
+  record.value = letter.value.to_owned();
+  Headers before;
+  for (const HeaderView& header : letter.headers) {
+    if (header.name == kFirstLetterHeader) {
+      record.headers = before;
+    }
+    before.add(header.name, header.value);
+  }
+  return record;
+}
+
+void DeadLetters::add(PartitionId partition, const RecordView& record, const Error& reason,
+                      std::int64_t redrives) {
   Headers headers(record.headers);
-  headers.add("__streams.errors.exception", errc_name(reason.code()));
+  headers.add(kFirstLetterHeader, errc_name(reason.code()));
   headers.add("__streams.errors.message", ByteView(reason.message()));
   headers.add("__streams.errors.stacktrace", ByteView(reason.to_string()));
   headers.add("__streams.errors.topic", ByteView(source_topic_));
   headers.add("__streams.errors.partition", ByteView(std::to_string(partition.value())));
   headers.add("__streams.errors.offset", ByteView(std::to_string(record.offset.value())));
+  headers.add(kLetterTimestamp, ByteView(std::to_string(record.timestamp)));
+  headers.add("__weir.dlq.group", ByteView(group_));
+  headers.add("__weir.dlq.redrivable", ByteView(accepts_redrives_ ? "true" : "false"));
+  if (redrives > 0) {
+    headers.add(kLetterRedrives, ByteView(std::to_string(redrives)));
+  }
   waiting_bytes_ += record.key.size() + record.value.size() + headers.view().encoded().size();
   // The topic may refuse a timestamp in the future.
   const Timestamp time = std::min(record.timestamp, system_clock().now());

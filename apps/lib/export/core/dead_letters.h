@@ -1,5 +1,8 @@
 #pragma once
 
+#include "apps/lib/export/core/redriven_record.h"
+
+#include <weir/export/export.h>
 #include <weir/runtime/backend.h>
 
 #include <cstddef>
@@ -16,11 +19,14 @@ namespace weir::exporting {
 // or the log fails, between the two.
 class DeadLetters {
  public:
-  DeadLetters(Backend& log, std::string source_topic, std::string topic)
-      : log_(log), source_topic_(std::move(source_topic)), topic_(std::move(topic)) {}
+  DeadLetters(Backend& log, const ExportDestination& destination, const ExportOptions& options);
+
+  // Returns the record that add() was given, or nullopt if `letter` lacks its headers.
+  static std::optional<RedrivenRecord> restore(const RecordView& letter);
 
   const std::string& topic() const { return topic_; }
-  void add(PartitionId partition, const RecordView& record, const Error& reason);
+  void add(PartitionId partition, const RecordView& record, const Error& reason,
+           std::int64_t redrives);
   // The caller commits when this is true.
   bool is_full() const;
   // Durable when ok. Creates the topic if necessary.
@@ -45,6 +51,8 @@ class DeadLetters {
   Backend& log_;
   std::string source_topic_;
   std::string topic_;
+  std::string group_;
+  bool accepts_redrives_;
   std::unique_ptr<RecordSink> sink_;
   std::vector<Letter> waiting_;
   std::size_t waiting_bytes_ = 0;

@@ -15,9 +15,7 @@ Delivery::Delivery(Backend& log, ExportDestination& destination, const ExportOpt
       options_(options),
       progress_(progress),
       batch_(options, destination.applies_tombstones()),
-      dead_letters_(log, options.topic,
-                    options.dead_letter_topic.empty() ? options.topic + ".export.dlq"
-                                                      : options.dead_letter_topic) {}
+      dead_letters_(log, destination, options) {}
 
 Result<std::optional<ExportPosition>> Delivery::open() {
   WEIR_TRY_ASSIGN(stored_, destination_.open(options_.topic));
@@ -27,6 +25,7 @@ Result<std::optional<ExportPosition>> Delivery::open() {
   batch_.clear();
   batch_.keep_legacy_forms(stored_ && stored_->has_legacy_forms);
   dead_letters_.discard();
+  redrive_.reset();
   uncommitted_ = {};
   commit_due_.reset();
   has_failed_ = false;
@@ -96,6 +95,41 @@ Status Delivery::deliver(std::span<const RecordBlock> blocks) {
   return {};
 }
 
+Status Delivery::redrive(const std::string& topic, std::span<const RedrivenRecord> records,
+                         const std::vector<ExportPosition::Partition>& ends) {
+  progress_.read += records.size();
+  position_.redriven[topic].resize(ends.size(), {Offset(0), Offset(0)});
+  redrive_ = Redrive{topic, records, std::vector<RecordView>(records.size())};
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    redrive_->views[i] = records[i].view();
+    WEIR_TRY(add_redriven(records[i], redrive_->views[i]));
+  }
+  WEIR_TRY(write_batch());
+  redrive_.reset();
+  position_.redriven[topic] = ends;
+  return {};
+}
+
+Status Delivery::add_redriven(const RedrivenRecord& record, const RecordView& view) {
+  using Fate = RedrivenRecord::Fate;
+  if (record.fate == Fate::kExport) {
+    return add(record.partition, view);
+  }
+  if (record.fate == Fate::kDoubtful) {
+    WEIR_TRY(write_batch());
+    return reject(record.partition, view,
+                  Error(Errc::kInvalidRecord,
+                        "the redriven record is held back, because the topic no longer shows "
+                        "whether its key has changed since; to make it the key's latest value, "
+                        "redrive its new dead letter with --to-source"));
+  }
+  WEIR_WARN("redriven record left out: topic {}, partition {}, offset {}: {}", options_.topic,
+            record.partition.value(), record.offset.value(),
+            record.fate == Fate::kUnread ? "the export has yet to read that offset from the topic"
+                                         : "its key has a newer record");
+  return {};
+}
+
 Status Delivery::add(PartitionId partition, const RecordView& record) {
   Status added = batch_.add(partition, record);
   if (!added.ok() || batch_.is_full()) {
@@ -122,7 +156,7 @@ Status Delivery::write_batch() {
     }
     WEIR_ASSERT(written->records > 0 && written->records <= records.size() - done);
     for (const std::size_t end = done + written->records; done < end; ++done) {
-      if (done + 1 == end || records[done + 1].partition != records[done].partition) {
+      if (redrive_ || done + 1 == end || records[done + 1].partition != records[done].partition) {
         pass(records[done].partition, batch_.original(done));
       }
     }
@@ -149,7 +183,8 @@ Status Delivery::reject(PartitionId partition, const RecordView& record, const E
       break;
     case ExportErrorPolicy::kDeadLetter:
       WEIR_WARN("record goes to topic {}: {}", dead_letters_.topic(), problem);
-      dead_letters_.add(partition, record, reason);
+      dead_letters_.add(partition, record, reason,
+                        redrive_ ? redrive_->record_of(record).redrives : 0);
       break;
   }
   pass(partition, record);
@@ -158,6 +193,11 @@ Status Delivery::reject(PartitionId partition, const RecordView& record, const E
 }
 
 void Delivery::pass(PartitionId partition, const RecordView& record) {
+  if (redrive_) {
+    const RedrivenRecord& redriven = redrive_->record_of(record);
+    position_.redriven[redrive_->topic][redriven.redrive_partition] = redriven.passed;
+    return;
+  }
   ExportPosition::Partition& at = position_.partitions[static_cast<std::size_t>(partition.value())];
   at.next = record.offset.next();
   at.last = record.offset;

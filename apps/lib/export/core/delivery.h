@@ -31,6 +31,9 @@ class Delivery {
 
   // A block's assignment is its partition. After an error, only commit() and open() may follow.
   Status deliver(std::span<const RecordBlock> blocks);
+  // Like deliver(), for the records of a redrive topic that lie before `ends`.
+  Status redrive(const std::string& topic, std::span<const RedrivenRecord> records,
+                 const std::vector<ExportPosition::Partition>& ends);
   // Does nothing if the position is the stored one, or if the destination has failed since open().
   Status commit();
   // With nothing to commit, it checks from time to time that the destination has kept its position.
@@ -44,6 +47,18 @@ class Delivery {
     std::uint64_t rejected = 0;
   };
 
+  struct Redrive {
+    // Requires: `view` is an element of `views`.
+    const RedrivenRecord& record_of(const RecordView& view) const {
+      return records[static_cast<std::size_t>(&view - views.data())];
+    }
+
+    std::string topic;
+    std::span<const RedrivenRecord> records;
+    std::vector<RecordView> views;
+  };
+
+  Status add_redriven(const RedrivenRecord& record, const RecordView& view);
   Status add(PartitionId partition, const RecordView& record);
   Status write_batch();
   Status reject(PartitionId partition, const RecordView& record, const Error& reason);
@@ -60,6 +75,7 @@ class Delivery {
   ExportPosition position_;
   std::optional<ExportPosition> stored_;
   Counts uncommitted_;
+  std::optional<Redrive> redrive_;  // during redrive()
   std::optional<MonotonicTime> commit_due_;
   std::optional<MonotonicTime> check_due_;
   bool has_failed_ = false;

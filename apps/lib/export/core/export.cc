@@ -2,6 +2,7 @@
 #include "apps/lib/export/core/outage.h"
 #include "apps/lib/export/core/position_check.h"
 #include "apps/lib/export/core/position_publisher.h"
+#include "apps/lib/export/core/redrive_reader.h"
 
 #include <weir/export/export.h>
 #include <weir/runtime/internal/growth_source.h>
@@ -31,6 +32,7 @@ class ExportRun {
         options_(options),
         check_(log, destination, options),
         delivery_(log, destination, options, progress_),
+        redrives_(log, destination, options, delivery_),
         publisher_(log, destination, options) {}
 
   Result<ExportProgress> run() {
@@ -76,6 +78,9 @@ class ExportRun {
       publisher_.move_to(start);
     }
     move_to(std::move(start));
+    if (!stored) {
+      WEIR_TRY(redrives_.pass_all());
+    }
     const Status read = read_topic();
     // Whatever ended the reading, the records before it are kept.
     const Status committed = delivery_.commit();
@@ -186,6 +191,7 @@ class ExportRun {
 
   Status read_topic() {
     WEIR_TRY(open_source());
+    WEIR_TRY(redrives_.start(check_.growth()));
     MonotonicTime checked_at = system_clock().monotonic();
     MonotonicTime active_at = checked_at;
     while (!options_.stop.stop_requested() && !has_reached_end()) {
@@ -206,6 +212,7 @@ class ExportRun {
           now - checked_at >= std::clamp<Duration>((now - active_at) / 4, kTopicCheckIntervalMin,
                                                    kTopicCheckIntervalMax)) {
         WEIR_TRY(check_topic(failure));
+        WEIR_TRY(redrives_.catch_up_if_due(check_.growth()));
         checked_at = system_clock().monotonic();
       }
       WEIR_TRY(delivery_.commit_if_due());
@@ -263,6 +270,7 @@ class ExportRun {
   ExportProgress progress_;
   PositionCheck check_;
   Delivery delivery_;
+  RedriveReader redrives_;
   PositionPublisher publisher_;
   std::unique_ptr<internal::GrowthSource> source_;
   // Reveals a loss while the destination has no position yet.

@@ -4,13 +4,31 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <tuple>
+
 namespace weir {
 namespace {
 
 constexpr int kPositionVersion = 1;
+// An earlier release would drop the member "redriven", and its records would be exported again.
+constexpr int kRedrivenPositionVersion = 2;
+
+using StoredRedrives =
+    std::map<std::string, std::vector<std::tuple<std::int64_t, std::int64_t, std::uint32_t>>>;
+
+std::string redriven_member(const ExportPosition& position) {
+  StoredRedrives stored;
+  for (const auto& [topic, partitions] : position.redriven) {
+    for (const ExportPosition::Partition& at : partitions) {
+      stored[topic].emplace_back(at.next.value(), at.last.value(), at.last_checksum);
+    }
+  }
+  return stored.empty() ? "" : fmt::format(R"(,"redriven":{})", nlohmann::json(stored).dump());
+}
 
 Result<ExportPosition> position_from(const nlohmann::json& stored) {
-  if (stored.at("version") != kPositionVersion) {
+  if (stored.at("version") !=
+      (stored.contains("redriven") ? kRedrivenPositionVersion : kPositionVersion)) {
     return Error(Errc::kUnsupported,
                  "the stored position was written by a later release of Weir; use that release");
   }
@@ -35,6 +53,11 @@ Result<ExportPosition> position_from(const nlohmann::json& stored) {
   position.grown_from = stored.value("grown_from", 0);
   position.types = stored.value("types", std::string());
   position.has_legacy_forms = stored.value("legacy_forms", !stored.contains("last_records"));
+  for (const auto& [topic, partitions] : stored.value("redriven", StoredRedrives())) {
+    for (const auto& [next, last, checksum] : partitions) {
+      position.redriven[topic].push_back({Offset(next), Offset(0), Offset(last), checksum});
+    }
+  }
   return position;
 }
 
@@ -51,12 +74,13 @@ std::string ExportPosition::to_json() const {
     lasts += fmt::format("{}[{},{}]", separator, partition.last.value(), partition.last_checksum);
   }
   return fmt::format(R"({{"version":{},"topic_id":"{}",{}{}{}{}"last_records":[{}],"offsets":[{}],)"
-                     R"("tombstone_horizons":[{}]}})",
-                     kPositionVersion, topic_id.to_string(),
-                     history ? fmt::format(R"("history":{},)", *history) : "",
+                     R"("tombstone_horizons":[{}]{}}})",
+                     redriven.empty() ? kPositionVersion : kRedrivenPositionVersion,
+                     topic_id.to_string(), history ? fmt::format(R"("history":{},)", *history) : "",
                      grown_from > 0 ? fmt::format(R"("grown_from":{},)", grown_from) : "",
                      types.empty() ? "" : fmt::format(R"("types":{},)", json_string(types)),
-                     has_legacy_forms ? R"("legacy_forms":true,)" : "", lasts, offsets, horizons);
+                     has_legacy_forms ? R"("legacy_forms":true,)" : "", lasts, offsets, horizons,
+                     redriven_member(*this));
 }
 
 Result<ExportPosition> ExportPosition::from_json(std::string_view text) {

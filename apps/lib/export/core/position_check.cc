@@ -64,6 +64,7 @@ Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition
   }
   ExportPosition first{topic.id, {}, history, position && position->has_legacy_forms};
   first.types = position ? position->types : std::string();
+  first.redriven = position.value_or(ExportPosition()).redriven;
   for (std::size_t i = 0; i < partitions_.size(); ++i) {
     WEIR_TRY_ASSIGN(const Offset horizon, tombstone_horizon(i));
     first.partitions.push_back({offsets_[i].log_start, horizon});

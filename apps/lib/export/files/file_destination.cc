@@ -29,6 +29,7 @@ class FileDestination final : public ExportDestination {
     return "directory " + (folder / "").lexically_normal().parent_path().string();
   }
   Duration commit_interval() const override { return options_.roll_interval; }
+  bool accepts_redrives() const override { return true; }
 
   Result<std::optional<ExportPosition>> open(const std::string& topic) override {
     if (options_.directory.empty()) {

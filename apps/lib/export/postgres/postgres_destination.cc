@@ -43,6 +43,7 @@ class PostgresDestination final : public ExportDestination {
                        database_of(options_.connection));
   }
   Duration commit_interval() const override { return options_.commit_interval; }
+  bool accepts_redrives() const override { return true; }
   bool applies_tombstones() const override {
     return options_.mode == PostgresDestinationOptions::Mode::kUpsert;
   }

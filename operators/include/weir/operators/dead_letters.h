@@ -8,9 +8,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 /// @file
-/// Reads the dead-letter records of sessions and pipelines, and sends them back to their source.
+/// Reads the dead-letter records of sessions and pipelines, and sends them back to their group.
 
 namespace weir {
 
@@ -31,12 +32,16 @@ struct StoredDeadLetter {
   bool is_redriven = false;              ///< This record has been redriven.
   bool is_from_pipeline = false;         ///< It is described by `__streams.errors.*` headers.
   bool is_discarded = false;             ///< It was given up by discard_quarantined().
+  std::string_view group = {};           ///< The group that failed; empty if no header names it.
+  std::string_view destination = {};     ///< In OnRedrive, the topic that it is sent to.
+  bool has_stopped_pipeline = false;     ///< It was not skipped, so the next start reads it again.
 };
 
 /// Selects dead-letter records. A member without a value matches every record.
 struct DeadLetterFilter {
-  std::optional<std::string> session;  ///< The session, or the key of a pipeline's record.
-  std::optional<std::string> reason;   ///< The reason, as in StoredDeadLetter::reason.
+  std::optional<std::string> session;     ///< The session, or the key of a pipeline's record.
+  std::optional<std::string> reason;      ///< The reason, as in StoredDeadLetter::reason.
+  std::optional<std::string> group = {};  ///< The group, or the application that it belongs to.
 };
 
 /// Receives one dead-letter record, which is valid during the call. An error ends the reading.
@@ -49,6 +54,22 @@ using TakeDeadLetter = std::function<Status(const StoredDeadLetter&)>;
 Status read_dead_letters(Backend& log, const std::string& topic, const DeadLetterFilter& filter,
                          const TakeDeadLetter& take);
 
+/// Who receives the records of a redrive or a discard.
+enum class RedriveTarget {
+  /// Only the group that failed, through the topic `<group>-<source>-redrive`. A record that names
+  /// no group is copied to its source topic, with a warning.
+  kGroup,
+  kSource,  ///< Every consumer of the source topic, including later replays.
+};
+
+/// A topic that receives records.
+struct RedriveDestination {
+  std::string topic;          ///< Its name.
+  std::string source;         ///< The topic that the records came from.
+  std::string group;          ///< The only group that reads it; empty if it is the source.
+  std::uint64_t records = 0;  ///< The number of records.
+};
+
 /// The arguments of redrive_dead_letters().
 struct RedriveOptions {
   std::string topic;               ///< The dead-letter topic.
@@ -58,6 +79,9 @@ struct RedriveOptions {
   /// If set, it is asked whether a source topic may be written. After an error, the record is held
   /// back with the error's message.
   std::function<Status(const std::string& source_topic)> check_source = {};
+  RedriveTarget target = RedriveTarget::kGroup;  ///< Who receives the records.
+  /// If set, it receives each distinct warning. Otherwise, warnings are logged.
+  std::function<void(const std::string&)> on_warning = {};
 };
 
 /// What a redrive did, or would do.
@@ -65,12 +89,13 @@ struct RedriveResult {
   std::uint64_t redriven = 0;  ///< Records that were sent.
   std::uint64_t already = 0;   ///< Records that were redriven or discarded before.
   std::uint64_t held = 0;      ///< Records that cannot be sent, or follow one in their session.
+  std::vector<RedriveDestination> destinations = {};  ///< Where the records were sent.
 };
 
 /// Receives each record that is sent or held back. `held` is the reason, or empty if it is sent.
 using OnRedrive = std::function<void(const StoredDeadLetter&, std::string_view held)>;
 
-/// Sends dead-letter records back to the partition that they came from, with their event id, their
+/// Sends dead-letter records back to the group that failed, with their event id, their
 /// original coordinates and a `redrive.count` header. If the topic has grown, they follow their key.
 /// The application may be running.
 ///
@@ -79,7 +104,8 @@ using OnRedrive = std::function<void(const StoredDeadLetter&, std::string_view h
 /// in quarantine: then all its records are processed once and in their original order.
 ///
 /// Progress is stored in the compacted topic `<topic>.redriven`, so no later call sends a record
-/// again. After a crash, up to 1,000 records may be sent twice, with the same event ids.
+/// again. It is committed in one transaction with the records for a group. Of copies to a source
+/// topic, up to 1,000 may be sent twice after a crash, with the same event ids.
 ///
 /// Only one redrive or discard of a topic executes at a time, across all processes. A second one
 /// waits for up to five seconds. One that has crashed blocks the others for up to 30 seconds.
@@ -89,12 +115,21 @@ using OnRedrive = std::function<void(const StoredDeadLetter&, std::string_view h
 Result<RedriveResult> redrive_dead_letters(Backend& log, const RedriveOptions& options,
                                            const OnRedrive& on_redrive);
 
+/// Returns whether `group` has yet to finish and commit redriven records of the topic `source`.
+///
+/// Errors: those of the log.
+Result<bool> has_unfinished_redrive(Backend& log, const std::string& group,
+                                    const std::string& source);
+
 /// The arguments of discard_quarantined().
 struct DiscardOptions {
   std::string topic;                        ///< The dead-letter topic.
   std::optional<std::string> session = {};  ///< One session, or all that are quarantined.
   bool is_first_only = false;  ///< Gives up only the record that failed; the later ones run.
   bool executes = false;       ///< If false, nothing is written and the result is a preview.
+  std::optional<std::string> group = {};                    ///< As in DeadLetterFilter.
+  RedriveTarget target = RedriveTarget::kGroup;             ///< Who receives the requests.
+  std::function<void(const std::string&)> on_warning = {};  ///< As in RedriveOptions.
 };
 
 /// What a discard did, or would do.
@@ -102,10 +137,11 @@ struct DiscardResult {
   std::uint64_t sessions = 0;  ///< Sessions that were released.
   std::uint64_t records = 0;   ///< Records that were given up.
   std::uint64_t held = 0;      ///< Sessions that their dead-letter records no longer identify.
+  std::vector<RedriveDestination> destinations = {};  ///< Where the requests were sent.
 };
 
 /// Gives up the records that quarantined sessions have in the dead-letter topic now, and releases
-/// the sessions. The request travels through the source partition as a marked copy of the record
+/// the sessions. The request travels like a redrive, as a marked copy of the record
 /// that failed. A session whose redrive has been sent is left alone, unless `options.session` names
 /// it.
 ///

@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,6 +29,11 @@
 /// and a dead-letter topic. See `docs/reference/sessions.md`.
 
 namespace weir {
+
+namespace internal {
+struct StateUpgrade;
+using LayoutFunction = std::string (*)();  // layout_of<T>
+}  // namespace internal
 
 /// The record of one delivery attempt. All members are borrowed and valid until the handler
 /// returns.
@@ -43,6 +49,7 @@ struct SessionRecord {
   FencingToken fence;  ///< The fencing token of this attempt.
   /// The context from the header `traceparent`; null if that is missing or invalid.
   const TraceContext* trace = nullptr;
+  bool is_replay = false;  ///< Whether the record is history that `--replay` processes again.
 };
 
 /// A handler's access to the state and the outputs of its session.
@@ -76,10 +83,22 @@ class SessionContext {
   virtual bool is_stop_requested() const = 0;
   /// Returns whether `session.state.ttl.ms` is set.
   virtual bool has_expiring_state() const { return false; }
+  /// Returns whether a record of the session waits that this attempt has not taken. It can become
+  /// true while the handler runs.
+  virtual bool has_newer_record() const { return false; }
+  /// Returns the session's next records that this attempt can take, in order. It is empty unless
+  /// `session.batch.records.max` is above 1.
+  virtual std::span<const RecordView* const> waiting() const { return {}; }
+  /// Makes the attempt's outcome cover the first `count` of `waiting()`, or all if there are fewer.
+  virtual void take_waiting(std::size_t /*count*/) {}
 
   /// Like `get()`, but deserializes the value with `Serde<T>`.
+  ///
+  /// Errors: Also `kInvalidConfig`, which stops the processor, if an earlier program used `name`
+  /// with a type that `T` cannot read (`docs/reference/sessions.md`). So does `put_as()`.
   template <Serdeable T>
   Result<std::optional<T>> get_as(ByteView name) {
+    use_value_type(name, &internal::layout_of<T>);
     WEIR_TRY_ASSIGN(const NullableBytes bytes, get(name));
     if (bytes.is_null()) {
       return std::optional<T>();
@@ -90,6 +109,7 @@ class SessionContext {
   /// Like `put()`, but serializes the value with `Serde<T>`.
   template <Serdeable T>
   Status put_as(ByteView name, const T& value) {
+    use_value_type(name, &internal::layout_of<T>);
     std::string bytes;
     Serde<T>::write(value, bytes);
     return put(name, ByteView(bytes));
@@ -133,11 +153,18 @@ class SessionContext {
   }
 
   /// @cond INTERNAL
-  // Returns a serde's result unchanged, and records an error that the record did not cause.
+  // If the type is refused, get() and put() fail for the rest of the attempt.
+  virtual void use_value_type(ByteView /*name*/, internal::LayoutFunction /*layout*/) {}
+  // Whether a serde has failed with an error that the record did not cause.
+  template <class T>
+  static bool is_serde_failure(const Result<T>& result) {
+    return !result.ok() && (is_serde_outage(result.error().code()) ||
+                            result.error().code() == Errc::kInvalidConfig);
+  }
+  // Returns a serde's result unchanged, and records such an error.
   template <class T>
   Result<T> checked_serde_result(Result<T> result) {
-    if (!result.ok() &&
-        (is_serde_outage(result.error().code()) || result.error().code() == Errc::kInvalidConfig)) {
+    if (is_serde_failure(result)) {
       note_serde_failure(result.error());
     }
     return result;
@@ -169,7 +196,7 @@ class SessionContext {
 /// `SessionProcessorOptions::classify`.
 ///
 /// Threading: It is called on the worker threads, concurrently for different sessions but never for
-/// the same session.
+/// the same session. Each input topic has its own sessions, even where their keys are equal.
 using SessionHandler = std::function<Outcome(const SessionRecord&, SessionContext&)>;
 
 /// The sets of headers that can be added to a dead-letter record.
@@ -268,7 +295,7 @@ struct SessionProcessorOptions {
   bool has_transactional_outputs = false;
   /// How to handle a session whose state is in a different partition of TOPIC than its record.
   /// "keep:TOPIC" gives it separate state there, and "discard:TOPIC" dead-letters the record. See
-  /// `docs/reference/upgrading.md`.
+  /// `docs/reference/upgrading.md`. "keep:NAME" reads the value NAME although its type changed.
   std::string accepted_changes = {};
 
   /// The time after which a partition's state is checkpointed.
@@ -290,6 +317,11 @@ struct SessionProcessorOptions {
   /// `weir.memory.max.bytes`: the `MemoryBudget` of the whole process while the processor exists.
   /// With 0, it is half of the memory that the process may use.
   std::int64_t memory_max_bytes = 0;
+  /// Groups sessions for `session.tenant.rate.max`. By default, each session is its own tenant.
+  SessionEngine::TenantOf tenant_of = {};
+  /// Results of `session_upgrade()`, which convert values of earlier types. Copies of the options
+  /// share them. Lanes use `StreamBuilder::upgrade()` instead.
+  std::vector<std::shared_ptr<const internal::StateUpgrade>> upgrades = {};
 };
 
 /// The counters of a SessionProcessor.
@@ -400,6 +432,7 @@ class SessionProcessor {
     WEIR_TRY_ASSIGN(const std::optional<std::string> bytes, query_value(session, name, topic));
     std::optional<T> value;
     if (bytes.has_value()) {
+      WEIR_TRY(check_value_type(name, &internal::layout_of<T>, topic));
       WEIR_TRY_ASSIGN(value, Serde<T>::read(*bytes));
     }
     return value;
@@ -412,6 +445,12 @@ class SessionProcessor {
   virtual std::size_t starting_partitions() const { return 0; }
   /// Returns a deadline for `close()` that allows the handlers `session.rebalance.drain.max.ms`.
   virtual Duration hand_over_max() const { return session_hand_over_max({}); }
+
+ private:
+  virtual Status check_value_type(ByteView /*name*/, internal::LayoutFunction /*layout*/,
+                                  std::string_view /*topic*/) const {
+    return {};
+  }
 };
 
 /// Runs the processor until SIGINT, SIGTERM or an error, and then closes it.

@@ -1,4 +1,4 @@
-// Sends dead letters back to their topics, after a preview.
+// Sends dead letters back to their groups, after a preview.
 
 import { Action } from "../core/action.js";
 import { post } from "../core/api.js";
@@ -67,7 +67,7 @@ export function redriveDialog({ topic, reasons }) {
   const step = !result ? { label: "Preview", writes: false, run: () => run(false) }
     : isDone ? null : { label, writes: true, run: () => run(true) };
   return dialog({ title: ["Redrive ", text(topic)], action, step },
-    h("p.muted", null, "Pending dead letters are written to their original topics. The application can keep running."),
+    h("p.muted", null, "Pending dead letters go back to the group that failed. The application can keep running."),
     h("div.fields", null,
       form.select("reason", "Reason", [["", "Any"], ...reasons.map((row) => row.reason).filter(Boolean)]),
       form.input("session", "Session", { placeholder: "Any" })),

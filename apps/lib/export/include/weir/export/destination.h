@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -43,6 +44,8 @@ struct ExportPosition {
   std::int32_t grown_from = 0;
   /// The application's recorded types with which `weir export` began; empty if it used none.
   std::string types = {};
+  /// The progress in the export's redrive topic, by its name; empty before the first redrive.
+  std::map<std::string, std::vector<Partition>> redriven = {};
 
   /// Returns the stored form (`docs/internals/formats/export.md`).
   std::string to_json() const;
@@ -167,6 +170,9 @@ class ExportDestination {
   /// Returns where `topic` is exported to. Monitoring tells the exports of a topic apart by it, so
   /// it is the same in every run, also before `open()`. It must not contain a password.
   virtual std::string location(const std::string& /*topic*/) const { return name(); }
+  /// Returns whether redriven records may be written. They have their original offsets, which are
+  /// below the committed ones, and the destination must store all of `ExportPosition::to_json()`.
+  virtual bool accepts_redrives() const { return false; }
 };
 
 }  // namespace weir

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <weir/operators/dead_letters.h>
+
+#include <functional>
+#include <string>
+
+namespace weir::internal {
+
+bool matches_filter(const DeadLetterFilter& filter, const StoredDeadLetter& letter);
+bool has_quarantine_ticket(const StoredDeadLetter& letter);
+
+// As read_dead_letters(). It calls `before_record` also for records that do not match.
+Status scan_dead_letters(Backend& log, const std::string& topic, const DeadLetterFilter& filter,
+                         const TakeDeadLetter& take, const std::function<Status()>& before_record);
+
+}  // namespace weir::internal
