@@ -38,6 +38,11 @@ void write_store(const RecordedPlan::Store& from, File::Store& to) {
   to.set_key_layout(from.key_layout);
   to.set_value_layout(from.value_layout);
   to.set_changelog_topic(from.changelog_topic);
+  for (const ColumnMember& member : from.column_members) {
+    File::ColumnMember& written = *to.add_column_members();
+    written.set_name(member.name);
+    written.set_offset(member.offset);
+  }
   if (from.schema != state::StoreSchema()) {
     File::Schema& schema = *to.mutable_schema();
     schema.set_kind(static_cast<std::uint32_t>(from.schema.kind));
@@ -54,6 +59,9 @@ Result<RecordedPlan::Store> read_store(const File::Store& from) {
   RecordedPlan::Store to{from.name(),        from.key_serde(),
                          from.value_serde(), from.changelog_topic(),
                          from.key_layout(),  from.value_layout()};
+  for (const File::ColumnMember& member : from.column_members()) {
+    to.column_members.push_back({member.name(), member.offset()});
+  }
   if (!from.has_schema()) {
     return to;
   }
@@ -130,6 +138,25 @@ OutputTypes read_outputs(const File& file) {
                             {one.window_size_ms(), one.calendar_unit(), one.time_zone()}};
   }
   return outputs;
+}
+
+void write_input(const std::string& topic, const InputUse& from, File::Input& to) {
+  to.set_topic(topic);
+  to.set_is_table(from.is_table);
+  to.set_has_payload_time(from.has_payload_time);
+  to.mutable_states()->Assign(from.states.begin(), from.states.end());
+  to.mutable_outputs()->Assign(from.outputs.begin(), from.outputs.end());
+}
+
+std::map<std::string, InputUse> read_inputs(const File& file) {
+  std::map<std::string, InputUse> inputs;
+  for (const File::Input& one : file.inputs()) {
+    inputs[one.topic()] = {one.is_table(),
+                           one.has_payload_time(),
+                           {one.states().begin(), one.states().end()},
+                           {one.outputs().begin(), one.outputs().end()}};
+  }
+  return inputs;
 }
 
 }  // namespace
@@ -210,6 +237,9 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
   for (const auto& [topic, type] : plan.outputs) {
     write_output(topic, type, *file.add_outputs());
   }
+  for (const auto& [topic, use] : plan.inputs) {
+    write_input(topic, use, *file.add_inputs());
+  }
   return file.SerializeAsString();
 }
 
@@ -271,6 +301,7 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
     plan.earlier_layouts[earlier.changelog_topic()].push_back(earlier.value_layout());
   }
   plan.outputs = read_outputs(file);
+  plan.inputs = read_inputs(file);
   return plan;
 }
 

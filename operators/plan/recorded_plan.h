@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/operators/input_use.h>
+#include <weir/operators/internal/column_list.h>
 #include <weir/operators/internal/output_types.h>
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
@@ -32,6 +34,7 @@ struct RecordedPlan {
     std::string key_layout = {};
     std::string value_layout = {};
     state::StoreSchema schema = {};
+    std::vector<ColumnMember> column_members = {};  // empty in plans up to version 0.5
     friend bool operator==(const Store&, const Store&) = default;
   };
   struct SourceTopic {
@@ -85,6 +88,7 @@ struct RecordedPlan {
   bool reads_families = false;
   // Only for tools; a change needs no migration. Empty in plans up to version 0.4.
   OutputTypes outputs = {};
+  std::map<std::string, InputUse> inputs = {};  // likewise; empty in plans up to version 0.5
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   std::uint64_t generation_of(const std::string& changelog) const;

@@ -81,6 +81,11 @@ EntryOwner entry_owner(ChangelogKind kind, const RecordKeyPlace& key, const Reco
   return session.ok() ? EntryOwner{*session, rest.starts_with('v')} : EntryOwner{{}, false};
 }
 
+bool is_session_value(const RecordView& entry, ByteView name) {
+  const EntryOwner owner = entry_owner(ChangelogKind::kSessions, {}, entry);
+  return entry.key.view() == session_key(owner.key, SessionKeyKind::kValue, name);
+}
+
 PartitionId ChangelogEditor::home_of(const RecordView& entry, PartitionId current,
                                      std::int32_t partitions) const {
   const NullableBytes key = owner_of(entry).key;
@@ -111,7 +116,10 @@ Result<std::string> ChangelogEditor::placement_obstacle(std::int32_t hashed_over
 
 bool ChangelogEditor::needs_conversion(const RecordView& entry, const StateUpgrade& upgrade) const {
   const std::optional<NullableBytes> layout = entry.headers.last(kLayoutHeader);
-  return owner_of(entry).is_value && (!layout || layout->view_or_empty() != upgrade.to_layout);
+  // Timers and collections are values of a session too.
+  const ByteView name = upgrade.is_lanes ? kTypedStateName : ByteView(upgrade.name);
+  return (kind_ == ChangelogKind::kStore || is_session_value(entry, name)) &&
+         (!layout || layout->view_or_empty() != upgrade.to_layout);
 }
 
 Status ChangelogEditor::check_conversion(const StateUpgrade& upgrade) const {

@@ -18,6 +18,8 @@ struct EntryOwner {
   bool is_value = true;
 };
 EntryOwner entry_owner(ChangelogKind kind, const RecordKeyPlace& key, const RecordView& entry);
+// Whether an entry of a changelog of sessions is the value `name` of its session.
+bool is_session_value(const RecordView& entry, ByteView name);
 
 // Rewrites state by appending to its changelog while nothing else writes it. A checkpoint receives
 // the changes with the changelog's tail. Every edit is durable when ok, also on a `memory` topic,
@@ -26,6 +28,9 @@ EntryOwner entry_owner(ChangelogKind kind, const RecordKeyPlace& key, const Reco
 // Threading: confined to one thread.
 class ChangelogEditor {
  public:
+  using Send = std::function<Status(PartitionId, const RecordRef&)>;
+  using Edit = std::function<Status(PartitionId, const RecordView&, const Send&)>;
+
   ChangelogEditor(Backend& log, std::string topic, ChangelogKind kind, RecordKeyPlace key = {},
                   KeyHash hash = KeyHash::kMurmur2)
       : log_(log), topic_(std::move(topic)), kind_(kind), key_(key), hash_(hash) {}
@@ -36,6 +41,8 @@ class ChangelogEditor {
   // Converts every value and writes nothing. Errors: kInvalidConfig, naming the key.
   Status check_conversion(const StateUpgrade& upgrade) const;
 
+  // Appends to `target` what `edit` sends for each entry.
+  Status rewrite(const std::string& target, const Edit& edit) const;
   Status convert(const StateUpgrade& upgrade) const;
   // Into the same partition, or by key if `target` does not have that partition.
   Status copy_to(const std::string& target) const;
@@ -46,9 +53,6 @@ class ChangelogEditor {
                       std::int32_t time_families = 0) const;
 
  private:
-  using Send = std::function<Status(PartitionId, const RecordRef&)>;
-  using Edit = std::function<Status(PartitionId, const RecordView&, const Send&)>;
-
   EntryOwner owner_of(const RecordView& entry) const { return entry_owner(kind_, key_, entry); }
   PartitionId home_of(const RecordView& entry, PartitionId current, std::int32_t partitions) const;
   bool needs_conversion(const RecordView& entry, const StateUpgrade& upgrade) const;
@@ -56,7 +60,6 @@ class ChangelogEditor {
   Status move_entry(const RecordView& entry, PartitionId home, std::int32_t partitions,
                     const Send& send) const;
   Status share_store_time(std::int32_t partitions, std::int32_t families) const;
-  Status rewrite(const std::string& target, const Edit& edit) const;
 
   Backend& log_;
   std::string topic_;

@@ -1,5 +1,6 @@
 #include "operators/upgrade/key_placement.h"
 
+#include "operators/commit/redrive_topic.h"
 #include "operators/upgrade/placement_survey.h"
 
 #include <weir/runtime/json_text.h>
@@ -27,6 +28,7 @@ Result<std::string> find_misplaced_key(Backend& log, const UnreadInput& input) {
                   resume_offsets(log.admin(), input.group, topic.name, input.uncommitted));
   const std::int32_t families = families_of(input);
   std::string found;
+  std::string scanned = topic.name;
   const auto check = [&](PartitionId partition, const RecordView& record) -> Result<bool> {
     if (!is_hashed(input.hash, record.key)) {
       return true;
@@ -36,11 +38,21 @@ Result<std::string> find_misplaced_key(Backend& log, const UnreadInput& input) {
       found = fmt::format(
           "key {} has unread records in partition {} of topic {}, but with {} partitions it "
           "belongs to partition {}",
-          json_bytes(record.key), partition.value(), topic.name, topic.partitions, home.value());
+          json_bytes(record.key), partition.value(), scanned, topic.partitions, home.value());
     }
     return found.empty();
   };
   WEIR_TRY(scan_topic(log, topic.name, from, check).status());
+  if (!found.empty() || input.group.empty()) {
+    return found;
+  }
+  WEIR_TRY_ASSIGN(const auto redriven, unread_redrives(log.admin(), input.group, topic.name));
+  if (!redriven.empty()) {
+    scanned = redrive_topic_of(input.group, topic.name);
+    WEIR_TRY_ASSIGN(const std::vector<Offset> unread,
+                    resume_offsets(log.admin(), input.group, scanned, UncommittedStart::kEarliest));
+    WEIR_TRY(scan_topic(log, scanned, unread, check).status());
+  }
   return found;
 }
 

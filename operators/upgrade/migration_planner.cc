@@ -17,6 +17,13 @@ std::string repartition_remedy(const std::vector<std::string>& inputs) {
       fmt::join(inputs, ",repartition:"));
 }
 
+std::string lost_changelog_conflict(const RecordedState& state) {
+  return fmt::format(
+      "changelog {} was deleted, so the state cannot be migrated. Run the previous program once to "
+      "rewrite it",
+      state.changelog);
+}
+
 // A paused release is stored in the offsets of its inputs, under the name of a store.
 bool may_strand_release(const PlanChanges& changes) {
   const auto is_displaced = [](const PlanChanges::State& change) {
@@ -55,6 +62,9 @@ Result<Migration> MigrationPlanner::run() {
     if (change.after) {
       carried.insert(change.after->changelog);
       WEIR_TRY(carry_state(change));
+      WEIR_TRY(carry_columns(change, *change.after));
+    } else if (change.is_unused) {
+      migration_.dropped_topics.insert(change.before.changelog);
     } else {
       WEIR_TRY(drop_state(change.before, change.conflict));
     }
@@ -248,9 +258,7 @@ Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
   }
   WEIR_TRY_ASSIGN(const bool is_lost, is_only_in_checkpoint(before));
   if (is_lost) {
-    return refuse_state(state, fmt::format("changelog {} was deleted, so the state cannot be "
-                                           "migrated. Run the previous program once to rewrite it",
-                                           before.changelog));
+    return refuse_state(state, lost_changelog_conflict(before));
   }
   WEIR_TRY_ASSIGN(const bool has_entries, has_live_entries(parts_.log, before.changelog));
   if (!has_entries) {
@@ -261,6 +269,38 @@ Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
     WEIR_TRY(state.editor(parts_.log, before).check_conversion(*state.upgrade));
   }
   return place_state(std::move(state));
+}
+
+Status MigrationPlanner::carry_columns(const PlanChanges::State& change,
+                                       const RecordedState& after) {
+  const RecordedState& before = change.before;
+  if (!change.columns.has_value() || migration_.dropped_topics.contains(before.changelog)) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const bool is_lost, is_only_in_checkpoint(before));
+  if (is_lost) {
+    return refuse_state({before, after}, lost_changelog_conflict(before));
+  }
+  WEIR_TRY_ASSIGN(const bool has_entries, has_live_entries(parts_.log, before.changelog));
+  if (!has_entries) {
+    return {};
+  }
+  const ColumnSummary& columns = *parts_.plan.store(after.name).columns;
+  for (const std::size_t column : columns.need_values) {
+    if (change.upgrade == nullptr && !change.columns->sources[column].has_value()) {
+      return refuse_state({before, after},
+                          fmt::format("the new column {} would take the default of its member for "
+                                      "a value of the stored rows. Make the member a std::optional",
+                                      change.columns->after[column].label()));
+    }
+  }
+  migration_.columns.push_back(
+      {before, after, *change.columns, change.upgrade == nullptr ? &columns : nullptr});
+  WEIR_TRY(migration_.columns.back().check(parts_.log));
+  if (change.columns->changes_rows()) {
+    migration_.warnings.push_back(migration_.columns.back().warning());
+  }
+  return {};
 }
 
 Status MigrationPlanner::refuse_state(const Migration::State& state, const std::string& conflict) {
@@ -286,6 +326,9 @@ Status MigrationPlanner::refuse_separated_stores() {
                   find_separated_stores(parts_.log, parts_.plan, changes_, migration_));
   for (const SeparatedStore& store : stores) {
     std::erase_if(migration_.states, [&](const Migration::State& step) {
+      return step.before.changelog == store.state.before.changelog;
+    });
+    std::erase_if(migration_.columns, [&](const ColumnMigration& step) {
       return step.before.changelog == store.state.before.changelog;
     });
     WEIR_TRY(refuse_state(store.state, store.conflict));

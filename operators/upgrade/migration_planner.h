@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/upgrade/column_migration.h"
 #include "operators/upgrade/migration_lock.h"
 #include "operators/upgrade/move_check.h"
 #include "operators/upgrade/offset_handover.h"
@@ -16,6 +17,7 @@ struct Migration {
   using State = StateMove;
   std::set<std::string> dropped_topics;
   std::vector<State> states;
+  std::vector<ColumnMigration> columns;
   std::vector<OffsetHandover> handovers;
   std::vector<Succession> successions;
   std::vector<StoreRename> renames;
@@ -43,6 +45,7 @@ class MigrationPlanner {
   Status refuse_state(const Migration::State& state, const std::string& conflict);
   Status refuse_separated_stores();
   Status carry_state(const PlanChanges::State& change);
+  Status carry_columns(const PlanChanges::State& change, const RecordedState& after);
   Status place_state(Migration::State state);
   Result<std::string> move_remedies(const Migration::State& state);
   void plan_succession(const Migration::State& state);

@@ -1,5 +1,6 @@
 #include "operators/upgrade/plan_comparison.h"
 
+#include <weir/operators/internal/row_states.h>
 #include <weir/state/layout_compatibility.h>
 
 #include <fmt/format.h>
@@ -183,7 +184,11 @@ class PlanComparison {
         accepted_(accepted),
         old_states_(states_of(before)),
         new_states_(states_of(after)),
-        have_names_shifted_(generated_names(before) != generated_names(after)) {}
+        have_names_shifted_(generated_names(before) != generated_names(after)) {
+    for (const RecordedState& state : old_states_) {
+      follow_columns(state);
+    }
+  }
 
   PlanChanges run() const {
     PlanChanges changes;
@@ -210,13 +215,68 @@ class PlanComparison {
   }
 
  private:
+  // From here on, a store whose columns can continue and its companions have the new ones.
+  void follow_columns(const RecordedState& rows) {
+    const RecordedState* next = successor(rows);
+    if (next == nullptr) {
+      return;
+    }
+    const std::optional<ColumnChange> change = compare_columns(
+        rows, *next, {accepted_.kept.contains(rows.name), find_upgrade(rows, *next) != nullptr});
+    if (!change.has_value()) {
+      return;
+    }
+    columns_.emplace(rows.name, *change);
+    if (!change->conflict.empty()) {
+      return;
+    }
+    for (RecordedState& state : old_states_) {
+      const bool has_states = state.name == rows.name + std::string(kRowStatesSuffix);
+      const bool has_values = state.name == rows.name + std::string(kDistinctValuesSuffix);
+      if (&state == &rows || has_states || has_values) {
+        state.schema.parameters = with_columns_of(state.schema.parameters, next->schema.parameters);
+      }
+      if ((has_states && change->state_sources().empty()) ||
+          (has_values && change->distinct_sources().empty())) {
+        unused_.insert(state.name);
+      }
+    }
+  }
+
+  std::string columns_conflict(const RecordedState& state) const {
+    const auto change = columns_.find(state.name);
+    const auto begun = before_.conversions.find(column_conversion_key(state.changelog));
+    if (begun != before_.conversions.end() &&
+        (change == columns_.end() || change->second.text() != begun->second)) {
+      return "a change of its columns was interrupted. Start the program that began it";
+    }
+    return change == columns_.end() ? "" : change->second.conflict;
+  }
+
+  // The partial aggregates in a repartition topic have the states of their columns by position.
+  bool has_reader_moved_columns(const std::string& topic) const {
+    return std::ranges::any_of(old_states_, [&](const RecordedState& state) {
+      const auto change = columns_.find(state.name);
+      return change != columns_.end() && change->second.changes_data() &&
+             std::ranges::count(state.sources, topic) > 0;
+    });
+  }
+
   PlanChanges::State compare_state(const RecordedState& state) const {
     const RecordedState* next = successor(state);
+    if (next == nullptr && unused_.contains(state.name)) {
+      return {.before = state, .is_unused = true};
+    }
     const StateUpgrade* upgrade = next == nullptr ? nullptr : find_upgrade(state, *next);
     const std::string conflict =
         next == nullptr ? removal_conflict(state) : state_conflict(state, *next, upgrade);
     if (next != nullptr && conflict.empty()) {
-      return {.before = state, .after = *next, .upgrade = upgrade};
+      const auto columns = columns_.find(state.name);
+      const bool changes_columns = columns != columns_.end() && columns->second.changes_data();
+      return {.before = state,
+              .after = *next,
+              .upgrade = upgrade,
+              .columns = changes_columns ? std::optional(columns->second) : std::nullopt};
     }
     if (accepted_.discarded.contains(state.name)) {
       return {.before = state};
@@ -280,6 +340,9 @@ class PlanComparison {
           "move, with the same weir.upgrade.accept",
           fmt::join(begun->second, ", "));
     }
+    if (std::string conflict = columns_conflict(state); !conflict.empty()) {
+      return conflict;
+    }
     const bool is_kept = accepted_.kept.contains(state.name);
     if (std::string conflict = schema_conflict(state, next, upgrade != nullptr, is_kept);
         is_kept || !conflict.empty()) {
@@ -323,6 +386,9 @@ class PlanComparison {
       return fmt::format("its partition count changed from {} to {}", old->partitions,
                          now->partitions);
     }
+    if (old->value_layout.starts_with("partial<") && has_reader_moved_columns(topic)) {
+      return "they are partial aggregates of other columns";
+    }
     if (accepted_.kept.contains(topic)) {
       return {};
     }
@@ -353,6 +419,8 @@ class PlanComparison {
   std::vector<RecordedState> old_states_;
   std::vector<RecordedState> new_states_;
   bool have_names_shifted_;
+  std::map<std::string, ColumnChange> columns_;  // by the old name of the store
+  std::set<std::string> unused_;                 // companions that the new columns do not need
 };
 
 }  // namespace
@@ -369,7 +437,8 @@ std::vector<RecordedState> states_of(const RecordedPlan& plan) {
                           .group = plan.application_id,
                           .sources = owner.source_topics,
                           .tasks = owner.tasks,
-                          .schema = store.schema});
+                          .schema = store.schema,
+                          .column_members = store.column_members});
       }
     }
   }

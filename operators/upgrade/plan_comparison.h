@@ -2,6 +2,7 @@
 
 #include "operators/plan/recorded_plan.h"
 #include "operators/upgrade/accepted_changes.h"
+#include "operators/upgrade/column_change.h"
 
 #include <weir/operators/internal/plan_builder.h>
 
@@ -26,6 +27,7 @@ struct RecordedState {
   std::int32_t tasks = 0;
   state::StoreSchema schema = {};
   std::vector<std::string> earlier_layouts = {};  // see RecordedPlan
+  std::vector<ColumnMember> column_members = {};
 
   std::string label() const { return (is_lanes ? "lanes " : "store ") + name; }
 };
@@ -41,6 +43,8 @@ struct PlanChanges {
     std::optional<RecordedState> after = {};  // nullopt: the data is not carried over
     const StateUpgrade* upgrade = nullptr;
     std::string conflict = {};
+    std::optional<ColumnChange> columns = {};  // if that changes data
+    bool is_unused = false;                    // it belonged to columns that were removed
   };
   struct Repartition {
     std::string topic;

@@ -193,6 +193,15 @@ Status PlanRegistry::put_placement(const std::string& group, const std::string& 
   return put(placement_key(group, topic), note);
 }
 
+std::string PlanRegistry::value_types(const std::string& changelog) const {
+  const auto found = entries_.find("types/" + changelog);
+  return found == entries_.end() ? std::string() : found->second;
+}
+
+Status PlanRegistry::put_value_types(const std::string& changelog, const std::string& note) {
+  return put("types/" + changelog, note);
+}
+
 Status PlanRegistry::erase_placements(const std::string& group,
                                       const std::vector<std::string>& topics) {
   for (const std::string& topic : topics) {

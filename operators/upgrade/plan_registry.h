@@ -69,6 +69,10 @@ class PlanRegistry {
   // For state that is moved or deleted.
   Status erase_placements(const std::string& group, const std::vector<std::string>& topics);
 
+  // What SessionTypes has recorded about a changelog; empty if nothing.
+  std::string value_types(const std::string& changelog) const;
+  Status put_value_types(const std::string& changelog, const std::string& note);
+
  private:
   Status put(const std::string& key, const std::optional<std::string>& value);
   void observe(const RecordedPlan::SourceTopic& topic);

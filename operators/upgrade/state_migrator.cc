@@ -264,7 +264,7 @@ bool StateMigrator::changes_data(const Migration& migration, const RecordedPlan&
     const auto found = std::ranges::find(after, before.changelog, &RecordedState::changelog);
     return found != after.end() && !std::ranges::is_permutation(found->sources, before.sources);
   };
-  return !migration.states.empty() || !migration.handovers.empty() ||
+  return !migration.states.empty() || !migration.columns.empty() || !migration.handovers.empty() ||
          !migration.successions.empty() || !migration.dropped_topics.empty() ||
          !recorded_.obsolete_topics.empty() ||
          std::ranges::any_of(states_of(recorded_), changes_sources);
@@ -405,6 +405,40 @@ Status StateMigrator::migrate(const Migration::State& state) {
   return must_grow ? log_.admin().grow_topic(changelog, state.partitions) : Status();
 }
 
+Status StateMigrator::add_companion(const ColumnMigration& columns, TopicSpec spec) {
+  RecordedPlan plan = recorded_;
+  plan.obsolete_topics.insert(spec.name);  // it counts only once the next plan is recorded
+  WEIR_TRY(record(plan));
+  spec.replication_factor = static_cast<std::int32_t>(options_.replication_factor);
+  WEIR_TRY(create_if_missing(log_.admin(), spec));
+  return columns.fill(log_, spec.name);
+}
+
+// Columns change under the old names of their stores, and new companions get the final partitions.
+Status StateMigrator::migrate_states(const Migration& migration,
+                                     std::span<const TopicSpec> topics) {
+  for (const ColumnMigration& columns : migration.columns) {
+    RecordedPlan plan = recorded_;
+    plan.conversions[column_conversion_key(columns.before.changelog)] = columns.change.text();
+    WEIR_TRY(record(plan));
+    WEIR_TRY(columns.convert(log_));
+  }
+  for (const Migration::State& state : migration.states) {
+    WEIR_TRY(migrate(state));
+  }
+  for (const ColumnMigration& columns : migration.columns) {
+    WEIR_TRY_ASSIGN(const TopicDescription rows,
+                    log_.admin().describe_topic(columns.after.changelog));
+    for (const std::string& name : columns.new_changelogs()) {
+      // There is none while an input is missing.
+      const auto spec = std::ranges::find(topics, name, &TopicSpec::name);
+      WEIR_TRY(add_companion(
+          columns, {name, rows.partitions, spec == topics.end() ? rows.config : spec->config}));
+    }
+  }
+  return {};
+}
+
 Status StateMigrator::note_grown_inputs(const RecordedPlan& next) {
   for (const RecordedPlan::SourceTopic& topic : recorded_.source_topics) {
     const RecordedPlan::SourceTopic* now = next.find_source(topic.name);
@@ -483,9 +517,7 @@ Status StateMigrator::apply(const Migration& migration, RecordedPlan next,
       WEIR_TRY(registry_.erase_placements(state.group, state.sources));
     }
   }
-  for (const Migration::State& state : migration.states) {
-    WEIR_TRY(migrate(state));
-  }
+  WEIR_TRY(migrate_states(migration, topics));
   for (const OffsetHandover& handover : migration.handovers) {
     WEIR_TRY(handover.commit());
   }

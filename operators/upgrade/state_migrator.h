@@ -60,6 +60,8 @@ class StateMigrator {
   Status record(const RecordedPlan& plan);
   Status delete_obsolete_topics();
   Status migrate(const Migration::State& state);
+  Status migrate_states(const Migration& migration, std::span<const TopicSpec> topics);
+  Status add_companion(const ColumnMigration& columns, TopicSpec spec);
   Status inherit(const Migration& migration, std::span<const TopicSpec> topics, RecordedPlan& next);
   Status replace_repartition(TopicSpec spec, RecordedPlan& next);
   Status note_grown_inputs(const RecordedPlan& next);

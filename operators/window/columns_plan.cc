@@ -37,7 +37,8 @@ void add_states_store(PlanBuilder& plan, NodeId node, StoreDeclaration rows) {
 
 void add_distinct_store(PlanBuilder& plan, NodeId node, const StoreDeclaration& rows,
                         const WindowOptions* windows) {
-  const std::string name = plan.plan().nodes[node].stores.front() + "-distinct";
+  const std::string name =
+      plan.plan().nodes[node].stores.front() + std::string(kDistinctValuesSuffix);
   StoreDeclaration values = declare_store<Bytes, std::int64_t>(name, rows.schema);
   values.layout.key = compose_layout("distinct", {rows.layout.key});
   if (windows != nullptr && has_aligned_windows(*windows)) {
@@ -61,6 +62,9 @@ Handle plan_columns(const GroupInput& input, StoreDeclaration store, const Colum
                                         windows == nullptr ? "" : " in ", store.schema.parameters);
   const NodeId node =
       plan.add_aggregation(input.group, false, store, input.repartition, std::move(factory));
+  const std::string& name = plan.plan().nodes[node].stores.front();
+  std::ranges::find(plan.plan().stores, name, &PlanStore::name)->columns =
+      std::make_shared<const ColumnSummary>(columns);
   apply_window_options(plan, node);
   if (windows == nullptr && !columns.depends_on_order) {
     plan.set_order_use(node, OrderUse::kNone);

@@ -303,6 +303,33 @@ TEST(Upgrade, ConvertsTheStateOfLanes) {
   EXPECT_EQ(world.run(lanes<double>({}, b)), each_has("a", 3));
 }
 
+template <class State>
+Topology lanes_with_a_list(StreamBuilder& b) {
+  b.from(UpgradeWorld::kIn)
+      .in_lanes(
+          Lanes<Text, Long, State>{"counts"},
+          [](const auto& record, auto& lane) {
+            lane.state() = lane.state().value_or(0) + 1;
+            const std::size_t size = lane.store(LaneListStore<Long>{"seen"}).push_back(1);
+            lane.forward({record.key, static_cast<Long>(size) + static_cast<Long>(*lane.state())});
+            return Outcome::ok();
+          })
+      .to(UpgradeWorld::kOut);
+  return std::move(b).build();
+}
+
+TEST(Upgrade, LeavesTheCollectionsOfLanesAlone) {
+  UpgradeWorld world;
+  world.send("aa");
+  StreamBuilder before;
+  world.run(lanes_with_a_list<Long>(before));
+  StreamBuilder b;
+  b.upgrade<Long>(Lanes<Text, Long, double>{"counts"},
+                  [](Long n) { return static_cast<double>(n); });
+  world.send("a");
+  EXPECT_EQ(world.run(lanes_with_a_list<double>(b)), each_has("a", 6));
+}
+
 TEST(Upgrade, FollowsAnotherPartitionerIntoARepartitionButNotOutOfIt) {
   UpgradeWorld world(3);
   world.send(kKeys, 2);

@@ -253,7 +253,7 @@ TEST(WindowPreAggregation, CountsNullValuesAndTheRecordsOfAnEarlierProgram) {
   EXPECT_EQ(world.run(topology(true)), (Counts{{"k", 6}}));
 }
 
-TEST(WindowUpgrades, RefuseOtherRanksColumnsAndClocks) {
+TEST(WindowUpgrades, RefuseOtherRanksAndClocksButAcceptOtherColumns) {
   struct Row {
     std::int64_t records = 0;
     std::int64_t values = 0;
@@ -270,11 +270,10 @@ TEST(WindowUpgrades, RefuseOtherRanksColumnsAndClocks) {
   world.send("abcd");
   world.run(topology(2, false, tens()));
   EXPECT_THAT(world.refusal(topology(3, false, tens())), HasSubstr("the 3 highest scores"));
-  EXPECT_THAT(world.refusal(topology(2, true, tens())), HasSubstr("discard:rows-distinct"));
   EXPECT_THAT(world.refusal(topology(2, false, tens().in_processing_time())),
               HasSubstr("in processing time"));
   world.send("abcd");
-  world.run(topology(2, false, tens()));
+  world.run(topology(2, true, tens()));
 }
 
 TEST(WindowMistakes, NameTheOperatorAndTheRemedy) {

@@ -175,6 +175,7 @@ class Columns {
     List list = list_;
     list.summary.store = store;
     list.summary.key_layout = internal::layout_of<Key>();
+    list.complete_summary();
     return list;
   }
   /// @endcond
@@ -209,18 +210,23 @@ class Columns {
   template <class Member, class F, class IsBetter>
   Columns add_extreme(std::string_view name, Member member, F value_of, IsBetter is_better) const {
     static_assert(require_optional<TypeOf<Member>, F>());
-    return fold(name, member, std::move(value_of),
-                [is_better](auto& best, const auto& x, const std::string& /*column*/) {
-                  if (is_better(x, best) || internal::is_nan(best)) {
-                    best = x;
-                  }
-                });
+    Columns added = fold(name, member, std::move(value_of),
+                         [is_better](auto& best, const auto& x, const std::string& /*column*/) {
+                           if (is_better(x, best) || internal::is_nan(best)) {
+                             best = x;
+                           }
+                         });
+    if (!internal::kIsOptional<TypeOf<Member>>) {
+      added.list_.summary.need_values.push_back(list_.summary.members.size());
+    }
+    return added;
   }
   template <class Member, class F, class Merge>
   Columns fold(std::string_view name, Member member, F value_of, Merge merge) const {
     static_assert(std::is_member_object_pointer_v<Member>, "name the column as &Row::member");
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
+    added.list_.add_member(member);
     added.list_.folds.push_back(
         {[member, column, value_of = std::move(value_of)](const V& value, Row& row) mutable {
            internal::set_column(row.*member, internal::project(value_of, value), column);
@@ -245,6 +251,7 @@ class Columns {
                   "the member cannot hold every value: give it the type of the values");
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
+    added.list_.add_member(member);
     added.list_.add_stateful(
         {{statistic, 0, column},
          [member, column, value_of = std::move(value_of)](const V& value, Row& row) mutable {
@@ -266,6 +273,7 @@ class Columns {
     static_assert(std::is_constructible_v<double, internal::PlainOf<internal::Projected<F, V>>> &&
                       std::is_constructible_v<double, internal::PlainOf<internal::Projected<W, V>>>,
                   "this column needs numbers; for a duration, return its count()");
+    list_.add_member(member);
     list_.add_stateful(
         {std::move(column),
          [value_of = std::move(value_of), weight_of = std::move(weight_of)](const V& value,

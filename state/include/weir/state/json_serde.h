@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <concepts>
 #include <exception>
 #include <string>
 #include <string_view>
@@ -91,6 +92,14 @@ struct JsonSerde {
   {
     return internal::read_shaped_json(bytes, internal::json_shape_of<T>(), &value);
   }
+
+  /// @cond INTERNAL
+  static std::string_view member_name(T& value, const void* address)
+    requires(internal::has_described_struct<T>())
+  {
+    return internal::member_name_in(internal::json_shape_of<T>(), &value, address);
+  }
+  /// @endcond
 };
 
 /// @cond INTERNAL
@@ -111,9 +120,9 @@ constexpr bool describes_all_members() {
 }  // namespace internal
 /// @endcond
 
-/// Serializes arbitrary JSON documents.
-template <>
-struct Serde<nlohmann::json> : JsonSerde<nlohmann::json> {};
+/// Serializes arbitrary JSON documents, unless the program has its own `Serde<nlohmann::json>`.
+template <std::same_as<nlohmann::json> T>
+struct Serde<T> : JsonSerde<T> {};
 
 }  // namespace weir
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -24,5 +25,16 @@ constexpr bool takes_members(std::index_sequence<Index...> /*count*/) {
 // type excludes derived classes.
 template <class T>
 concept MarkedJson = requires(std::type_identity<T> type) { weir_json_marker(type); };
+
+// The name of the member at `address`, by the JSON or Avro shape of `object`; empty if it has none.
+template <class Shape>
+std::string_view member_name_in(const Shape& shape, void* object, const void* address) {
+  for (const auto& member : shape.members) {
+    if (member.locate(object) == address) {
+      return member.name;
+    }
+  }
+  return {};
+}
 
 }  // namespace weir::internal

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -43,11 +44,23 @@ struct PartialRowSerde {
   }
 };
 
+// The member of the row that a column sets, which identifies the column when the program changes.
+struct ColumnMember {
+  std::string name = {};  // empty unless the row's serde names its members
+  std::size_t offset = 0;
+  friend bool operator==(const ColumnMember&, const ColumnMember&) = default;
+};
+
 // What the planner and error messages need to know of the columns.
 struct ColumnSummary {
   static constexpr std::size_t kDistinctCountsMax = 64;
 
-  std::string text;  // recorded for the upgrade check
+  std::string text;                   // recorded for the upgrade check
+  std::vector<ColumnMember> members;  // by column; each distinct count is one
+  // The columns that cannot join a stored row, because they would take its default for a value.
+  std::vector<std::size_t> need_values;
+  // Returns a stored row in which only the given columns keep their values.
+  std::function<Result<std::string>(ByteView row, std::span<const std::size_t> kept)> keep_only;
   std::size_t size = 0;
   std::size_t distinct_counts = 0;
   bool repeats_member = false;
@@ -96,8 +109,43 @@ struct ColumnList {
     std::function<void(Row&, const Row& other, const MergedState&)> set;
   };
 
+  template <class Member>
+  void add_member([[maybe_unused]] Member member) {
+    std::size_t offset = 0;
+    if constexpr (std::is_class_v<Row>) {
+      const Row row{};
+      offset = static_cast<std::size_t>(bytes_of(row.*member) - bytes_of(row));
+      copies.push_back([member](Row& to, const Row& from) { to.*member = from.*member; });
+    } else {
+      copies.push_back([](Row& to, const Row& from) { to = from; });
+    }
+    summary.members.push_back({{}, offset});
+  }
+  // Adds what depends on the row's serde. Call it after the last column.
+  void complete_summary() {
+    if constexpr (requires(Row& row) { Serde<Row>::member_name(row, nullptr); }) {
+      Row row{};
+      for (ColumnMember& member : summary.members) {
+        member.name = Serde<Row>::member_name(row, bytes_of(row) + member.offset);
+      }
+    }
+    summary.keep_only = [all = std::exchange(copies, {})](
+                            ByteView bytes,
+                            std::span<const std::size_t> kept) -> Result<std::string> {
+      WEIR_TRY_ASSIGN(const Row stored, Serde<Row>::read(bytes));
+      Row row{};
+      for (const std::size_t column : kept) {
+        all[column](row, stored);
+      }
+      std::string out;
+      Serde<Row>::write(row, out);
+      return out;
+    };
+  }
+
   void add_count(Count count) {
     check_unused(count);
+    add_member(count.member);
     counts.push_back(std::move(count));
     summary.add("count");
   }
@@ -105,6 +153,7 @@ struct ColumnList {
                     const std::vector<Count>& added) {
     for (const Count& count : added) {
       check_unused(count);
+      add_member(count.member);
       distinct_counts.push_back(count);
     }
     if (!added.empty()) {
@@ -178,6 +227,10 @@ struct ColumnList {
     }
   }
 
+  template <class T>
+  static const char* bytes_of(const T& object) {
+    return reinterpret_cast<const char*>(std::addressof(object));
+  }
   template <class MaybeConstRow>
   static auto& count_in(MaybeConstRow& row, [[maybe_unused]] const Count& count) {
     if constexpr (std::is_class_v<Row>) {
@@ -201,6 +254,7 @@ struct ColumnList {
   std::vector<Count> distinct_counts;
   std::vector<Fold> folds;
   std::vector<Stateful> stateful;
+  std::vector<std::function<void(Row& to, const Row& from)>> copies;  // by column
   PartialRow<Row> single = {};
   std::string scratch;
   std::string merged_states;

@@ -2,6 +2,7 @@
 
 #include <weir/state/schemas/avro_shape.h>
 #include <weir/state/serde.h>
+#include <weir/state/struct_traits.h>
 
 #include <boost/describe.hpp>
 
@@ -388,6 +389,11 @@ struct StoredSerde {
   ///
   /// Errors: Throws SerdeError if `schema_of()` fails.
   static std::string type_layout() { return stored_type().layout(); }
+  /// @cond INTERNAL
+  static std::string_view member_name(T& value, const void* address) {
+    return internal::member_name_in(detail::shape_of<T>(), &value, address);
+  }
+  /// @endcond
   /// Appends the serialized value to `out`.
   ///
   /// Errors: Throws SerdeError if `encode()` or `schema_of()` fails.

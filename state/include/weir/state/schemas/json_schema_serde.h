@@ -52,6 +52,13 @@ struct JsonSchemaSerde {
 
   /// Returns the type layout, which an application records to detect a changed type.
   static std::string type_layout() { return JsonSerde<T>::type_layout(); }
+  /// @cond INTERNAL
+  static std::string_view member_name(T& value, const void* address)
+    requires(internal::has_described_struct<T>())
+  {
+    return JsonSerde<T>::member_name(value, address);
+  }
+  /// @endcond
   /// Appends the serialized value to `out`.
   static void write(const T& value, std::string& out) { JsonSerde<T>::write(value, out); }
   /// Deserializes a value.
