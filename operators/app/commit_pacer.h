@@ -9,7 +9,7 @@
 
 namespace weir::internal {
 
-// The number of records that a task processes between two readings of the clock: large for fast
+// The number of records that a task processes before its thread considers a commit: large for fast
 // functions, one for blocking functions.
 class SliceSize {
  public:
@@ -91,7 +91,7 @@ class CommitPacer {
                            (records >= SliceSize::kRecordsMax || now - began > SliceSize::kSlow));
   }
 
-  // The time that a commit spends on cached results cannot be known in advance. After a timeout,
+  // The time that a commit spends on cached results can only be estimated. After a timeout,
   // commits therefore start at one record and double while they are quick.
   void timed_out() { records_max_ = 1; }
   void committed(MonotonicTime now) {

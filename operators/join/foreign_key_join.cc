@@ -24,7 +24,8 @@ struct ForeignKeySpec : JoinSpec {
 class ForeignKeyEnd : public JoinOperator, public SourceEntry {
  public:
   void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final {
-    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
+         ++progress) {
       begin_record(records[progress], flow);
       run(flow, [&] { return on_message(records[progress], flow); });
     }

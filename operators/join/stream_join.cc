@@ -65,6 +65,7 @@ class WindowedJoin : public JoinOperator {
       WEIR_TRY(on_partner(row.time));
       WEIR_TRY_ASSIGN(const void* partner, values_[other]->read(row.value));
       emit(record, partner, std::max(timestamp, row.time), flow);
+      site_.task.timer().step();  // so that a slow fan-out ends the run after this record
       return {};
     };
     Status joined;

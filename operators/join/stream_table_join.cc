@@ -101,7 +101,8 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
                    std::size_t& progress) override {
     flow.has_key_bytes = true;
     RowPrefetcher rows(hashed_store_, records, RowPrefetcher::kWithValues);
-    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
+         ++progress) {
       if (progress % kRowsLoadedTogether == 0) {
         load_rows(*hashed_store_, records.subspan(progress));
       }

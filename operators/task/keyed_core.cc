@@ -24,7 +24,7 @@ bool KeyedCore::init() {
 
 // The timers keep their own times and their clock runs behind, so the grace period may change.
 void KeyedCore::advance_time(Timestamp time, Flow& flow) {
-  core_.advance_time(time < options_.grace_ms ? kNoTimestamp : time - options_.grace_ms, flow);
+  core_.advance_time(timer_time(time), flow);
 }
 
 Timestamp KeyedCore::closing_time() {

@@ -50,6 +50,7 @@ void PartitionGroup::follow(std::size_t partition, std::size_t sibling) {
 
 void PartitionGroup::set_position(std::size_t partition, Offset offset, LeaderEpoch epoch) {
   fifos_[partition].position = offset;
+  fifos_[partition].inserted_at = kNoOffset;
   fifos_[partition].epoch = epoch;
 }
 
@@ -98,6 +99,16 @@ void PartitionGroup::reset(std::size_t partition) {
   fifos_[partition].policy = policy;
 }
 
+std::span<const RecordView> PartitionGroup::takeable(const Fifo* fifo, bool only_cleared) {
+  if (fifo == nullptr) {
+    return {};
+  }
+  const auto rest = std::span(fifo->blocks.front().records).subspan(fifo->head);
+  return {rest.begin(),
+          only_cleared ? std::ranges::lower_bound(rest, fifo->cleared_end, {}, &RecordView::offset)
+                       : rest.end()};
+}
+
 Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t records_max) const {
   WEIR_ASSERT(records_max > 0);
   if (is_stalled_) {
@@ -108,12 +119,14 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
   std::size_t index = 0;
   Timestamp before = INT64_MAX;
   bool before_wins_ties = false;
+  bool takes_only_cleared = false;
   for (const std::size_t i : tie_order_) {
     const Fifo& fifo = fifos_[i];
     if (fifo.blocks.empty()) {
-      if (fifo.awaited) {
+      if (fifo.awaited && !fifo.is_blocked) {
         return std::optional<Run>();
       }
+      takes_only_cleared |= fifo.awaited;
       continue;
     }
     if (fifo.blocker.has_value()) {
@@ -132,10 +145,10 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
       before_wins_ties = false;
     }
   }
-  if (chosen == nullptr) {
+  const std::span<const RecordView> rest = takeable(chosen, takes_only_cleared);
+  if (rest.empty()) {
     return std::optional<Run>();
   }
-  const std::span<const RecordView> rest = front(index);
   const std::size_t count =
       run_length(rest.first(std::min(rest.size(), records_max)), before, before_wins_ties);
   if (count == 0) {
@@ -191,8 +204,11 @@ bool PartitionGroup::empty() const {
 bool PartitionGroup::is_ready() const {
   const auto has_next = [](const Fifo& fifo) { return !fifo.blocks.empty() && !fifo.blocker; };
   const auto is_awaited = [](const Fifo& fifo) { return fifo.awaited && fifo.blocks.empty(); };
-  return !is_stalled_ && std::ranges::any_of(fifos_, has_next) &&
-         std::ranges::none_of(fifos_, is_awaited);
+  if (std::ranges::any_of(fifos_, is_awaited)) {
+    const Result<std::optional<Run>> cleared = next(1);
+    return !cleared.ok() || cleared->has_value();
+  }
+  return !is_stalled_ && std::ranges::any_of(fifos_, has_next);
 }
 
 bool PartitionGroup::lacks_input() const {
@@ -200,7 +216,17 @@ bool PartitionGroup::lacks_input() const {
                      [](const Fifo& fifo) { return fifo.blocks.empty(); });
 }
 
+void PartitionGroup::begin_insertion(std::size_t partition, Offset first) {
+  Fifo& fifo = fifos_[partition];
+  WEIR_ASSERT(fifo.blocks.empty() && first < fifo.position);
+  fifo.inserted_at = std::exchange(fifo.position, first);
+}
+
 Offset PartitionGroup::position(std::size_t partition) const {
+  return std::max(next_offset(partition), fifos_[partition].inserted_at);
+}
+
+Offset PartitionGroup::next_offset(std::size_t partition) const {
   const Fifo& fifo = fifos_[partition];
   return fifo.blocks.empty() ? fifo.position : head_of(fifo).offset;
 }

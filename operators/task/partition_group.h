@@ -47,6 +47,12 @@ class PartitionGroup {
 
   // While the partition's FIFO is empty, records are on their way that may come first.
   void set_awaited(std::size_t partition, bool awaited) { fifos_[partition].awaited = awaited; }
+  // `is_blocked`: only an open transaction hides the records on their way. The records of a
+  // partition below `cleared_end` are older than such a transaction, and do not wait for it.
+  void set_transactions(std::size_t partition, bool is_blocked, Offset cleared_end) {
+    fifos_[partition].is_blocked = is_blocked;
+    fifos_[partition].cleared_end = cleared_end;
+  }
   // The partition takes no part in the merge while its head waits for a record of `blocker`.
   void set_blocker(std::size_t partition, std::optional<std::size_t> blocker) {
     fifos_[partition].blocker = blocker;
@@ -73,7 +79,7 @@ class PartitionGroup {
 
   std::size_t buffered(std::size_t partition) const { return fifos_[partition].buffered; }
   bool empty() const;
-  // Something waits, and no empty FIFO is awaited.
+  // Something waits, and not for an empty FIFO.
   bool is_ready() const;
   bool is_waiting_for(std::size_t partition) const {
     return fifos_[partition].awaited && fifos_[partition].blocks.empty();
@@ -82,6 +88,10 @@ class PartitionGroup {
   bool lacks_input() const;
   // What to commit: the head's offset, or the position behind everything that was read (F 2.17).
   Offset position(std::size_t partition) const;
+  // The same, but it is below position() while inserted records wait.
+  Offset next_offset(std::size_t partition) const;
+  // Lets an empty FIFO take records from offset `first` on without moving its position() back.
+  void begin_insertion(std::size_t partition, Offset first);
   // That of the head's block, or of the last one read.
   LeaderEpoch leader_epoch(std::size_t partition) const;
   // Highest timestamp of a record that became head.
@@ -101,9 +111,12 @@ class PartitionGroup {
     std::size_t head = 0;            // index in the first block
     std::size_t buffered = 0;
     bool awaited = false;
+    bool is_blocked = false;
+    Offset cleared_end = kNoOffset;
     std::optional<std::size_t> blocker;
     Timestamp time = kNoTimestamp;
     Offset position = kNoOffset;  // behind the last block
+    Offset inserted_at = kNoOffset;
     LeaderEpoch epoch = kNoLeaderEpoch;
     InvalidTimestamp policy = InvalidTimestamp::kFail;
     Timestamp newest = kNoTimestamp;  // highest of all that was read
@@ -113,6 +126,7 @@ class PartitionGroup {
     return fifo.blocks.front().records[fifo.head];
   }
   static void raise_time(Fifo& fifo);
+  static std::span<const RecordView> takeable(const Fifo* fifo, bool only_cleared);
 
   std::vector<Fifo> fifos_;
   std::vector<std::size_t> tie_order_;

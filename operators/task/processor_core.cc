@@ -78,6 +78,10 @@ void ProcessorCore::advance_time(Timestamp time, const Flow& flow) {
   }
 }
 
+bool ProcessorCore::advance_before_record(Timestamp time, const Flow& flow) {
+  return timers_ == nullptr || timers_->advance_before_record(time, flow);
+}
+
 Timestamp ProcessorCore::closing_time() {
   return timers_ == nullptr ? kNoTimestamp : timers_->closing_time();
 }

@@ -11,6 +11,19 @@
 #include <utility>
 
 namespace weir::internal {
+namespace {
+
+// Whether a record has no effect before it reaches the node, nor beside it.
+bool is_only_reader_of_sources(const Plan& plan, NodeId id, Wiring& wiring) {
+  return std::ranges::all_of(plan.nodes[id].parents, [&](NodeId parent) {
+    const PlanNode& node = plan.nodes[parent];
+    return node.children.size() == 1 &&
+           (node.kind == NodeKind::kSource ||
+            (wiring.node(parent) == nullptr && is_only_reader_of_sources(plan, parent, wiring)));
+  });
+}
+
+}  // namespace
 
 void connect_timer_store(PlanBuilder& builder, NodeId node, const StoreDeclaration& store) {
   builder.add_store(node, std::string(store.name), store, false);
@@ -20,7 +33,10 @@ void connect_timer_store(PlanBuilder& builder, NodeId node, const StoreDeclarati
 }
 
 ProcessorTimers::ProcessorTimers(ProcessorCore& core, const NodeSlot& slot, Wiring& wiring)
-    : core_(core) {
+    : core_(core),
+      pauses_(release_pauses_of(wiring)),
+      node_(slot.id),
+      can_defer_records_(is_only_reader_of_sources(*slot.plan, slot.id, wiring)) {
   for (const std::string& name : slot.stores) {
     state::KeyValueStore& store = wiring.store(name).store();
     const std::string& kind = store.options().schema.parameters;
@@ -33,7 +49,7 @@ ProcessorTimers::ProcessorTimers(ProcessorCore& core, const NodeSlot& slot, Wiri
   }
   if (const auto first = std::ranges::find(stores_, TimerClock::kEventTime, &Store::clock);
       first != stores_.end()) {
-    release_ = &release_pauses_of(wiring).declare(
+    release_ = &pauses_.declare(
         slot, first->name,
         [this](ByteView /*cursor*/, Flow& cause) { advance_time(kNoTimestamp, cause); },
         ReleasePauses::Cause::kTimeOnly);
@@ -160,6 +176,22 @@ bool ProcessorTimers::fire_next(TimerClock clock, Timestamp limit, Timestamp str
 }
 
 void ProcessorTimers::advance_time(Timestamp time, const Flow& cause) {
+  fire_until(time, cause, Pausing::kForMemoryOrTime);
+}
+
+bool ProcessorTimers::advance_before_record(Timestamp time, const Flow& cause) {
+  if (release_ == nullptr || !can_defer_records_) {
+    advance_time(time, cause);
+    return true;
+  }
+  pauses_.drive(node_, [&] { fire_until(time, cause, Pausing::kForTime); });
+  if (release_->is_paused()) {
+    core_.site().task.defer_record();
+  }
+  return !release_->is_paused();
+}
+
+void ProcessorTimers::fire_until(Timestamp time, const Flow& cause, Pausing pausing) {
   if (release_ == nullptr) {
     return;
   }
@@ -170,9 +202,13 @@ void ProcessorTimers::advance_time(Timestamp time, const Flow& cause) {
       *store.time = time;
     }
   }
+  const auto pauses = [&] {
+    return release_->should_pause() &&
+           (pausing != Pausing::kForTime || core_.site().task.timer().is_overdue()) &&
+           release_->pause(cause);
+  };
   release_->begin();
-  while (next_time(TimerClock::kEventTime) <= time &&
-         !(release_->should_pause() && release_->pause(cause)) &&
+  while (next_time(TimerClock::kEventTime) <= time && !pauses() &&
          fire_next(TimerClock::kEventTime, time, cause.record.stream_time)) {
   }
 }
@@ -188,12 +224,15 @@ Timestamp ProcessorTimers::closing_time() {
   return closing;
 }
 
-// A backlog continues after the commit that a full store needs.
+// A backlog continues after the commit that a full store or a slow function needs.
 void ProcessorTimers::fire_wall_clock(Timestamp now) {
   core_.host().cancel(std::exchange(punctuation_, 0));
   wakes_at_ = INT64_MIN;  // timers that are set meanwhile need no punctuator of their own
   while (!core_.site().task.awaits_commit() &&
          fire_next(TimerClock::kWallClock, now, core_.host().stream_time())) {
+    if (core_.site().task.timer().step()) {
+      core_.site().task.set_awaits_commit(true);
+    }
   }
   wakes_at_ = INT64_MAX;
   wake_at(std::max(next_time(TimerClock::kWallClock), now + 1));

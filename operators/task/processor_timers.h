@@ -13,6 +13,7 @@
 namespace weir::internal {
 
 class Release;
+class ReleasePauses;
 
 // Fires the timers of one processor. Event-time timers follow the processor's own time, as the
 // windows of an aggregation do; wall-clock timers use a punctuator for the earliest one.
@@ -33,6 +34,7 @@ class ProcessorTimers {
   bool cancel(std::size_t index, ByteView key, Timestamp time);
   void cancel_all(std::size_t index, ByteView key);
   void advance_time(Timestamp time, const Flow& cause);
+  bool advance_before_record(Timestamp time, const Flow& cause);
   Timestamp closing_time();
   Timestamp next_time(TimerClock clock) const;
 
@@ -45,12 +47,18 @@ class ProcessorTimers {
     TimerFunction function = {};
   };
 
+  enum class Pausing { kForMemoryOrTime, kForTime };
+
+  void fire_until(Timestamp time, const Flow& cause, Pausing pausing);
   bool check(const Store& store, Status status);
   bool fire_next(TimerClock clock, Timestamp limit, Timestamp stream_time);
   void fire_wall_clock(Timestamp now);
   void wake_at(Timestamp time);
 
   ProcessorCore& core_;
+  ReleasePauses& pauses_;
+  NodeId node_;
+  bool can_defer_records_;
   std::vector<Store> stores_;
   Release* release_ = nullptr;  // null without event-time timers
   const Store* firing_store_ = nullptr;

@@ -15,7 +15,6 @@ namespace {
 
 // A store that is full again after one key must not cause a commit for each result.
 constexpr std::size_t kPieceResultsMin = 4;
-constexpr std::size_t kResultsPerClockReading = 64;
 constexpr std::uint8_t kPausedFormat = 1;
 
 std::string encode_paused(ByteView cursor, const Flow& cause) {
@@ -60,13 +59,13 @@ Flow decode_paused_cause(ByteFieldReader& fields, Headers& headers) {
 
 bool Piece::is_over() {
   task_.bounds_.make_room();  // one result can cause any number of writes
-  if (++results_ % kResultsPerClockReading == 0) {
-    const MonotonicTime now = task_.clock_.monotonic();
-    deadline_ = results_ == kResultsPerClockReading ? now + task_.piece_max_ : deadline_;
-    is_overdue_ = now >= deadline_;
+  ++results_;
+  const bool is_overdue = task_.context_.timer().step();
+  if (is_overdue) {
+    task_.context_.set_awaits_commit(true);  // also ends a sequence of releases too small to pause
   }
   return task_.pauses_total_ != pauses_before_ ||
-         (results_ > kPieceResultsMin && (task_.bounds_.is_suspended() || is_overdue_));
+         (results_ > kPieceResultsMin && (task_.bounds_.is_suspended() || is_overdue));
 }
 
 bool Release::may_pause() const {

@@ -5,7 +5,6 @@
 #include "operators/task/store_bounds.h"
 
 #include <weir/operators/internal/flow.h>
-#include <weir/runtime/clock.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -28,15 +27,13 @@ class Piece {
   explicit Piece(ReleasePauses& task) : task_(task) { restart(); }
   void restart();
   // Call before each result. Returns whether the task needs a commit first: a store is full, the
-  // piece has taken too long, or an operator downstream has paused.
+  // task has worked too long, or an operator downstream has paused.
   bool is_over();
 
  private:
   ReleasePauses& task_;
   std::size_t results_ = 0;
   std::uint64_t pauses_before_ = 0;
-  MonotonicTime deadline_{};
-  bool is_overdue_ = false;
 };
 
 // The release of one operator. The operator has already advanced its time when it pauses, and goes
@@ -94,9 +91,8 @@ class Release {
 class ReleasePauses {
  public:
   // Borrows the references.
-  ReleasePauses(TaskContext& context, StoreBounds& bounds, OperatorTimes& times, const Clock& clock,
-                Duration piece_max)
-      : context_(context), bounds_(bounds), times_(times), clock_(clock), piece_max_(piece_max) {}
+  ReleasePauses(TaskContext& context, StoreBounds& bounds, OperatorTimes& times)
+      : context_(context), bounds_(bounds), times_(times) {}
 
   enum class Cause : std::uint8_t {
     kAny,
@@ -153,8 +149,6 @@ class ReleasePauses {
   TaskContext& context_;
   StoreBounds& bounds_;
   OperatorTimes& times_;
-  const Clock& clock_;
-  Duration piece_max_;
   Stamper* stamper_ = nullptr;
   std::deque<Release> releases_;  // parents first
   std::size_t paused_ = 0;
@@ -169,7 +163,6 @@ class ReleasePauses {
 inline void Piece::restart() {
   results_ = 0;
   pauses_before_ = task_.pauses_total_;
-  is_overdue_ = false;
 }
 
 inline ReleasePauses& release_pauses_of(Wiring& wiring) {

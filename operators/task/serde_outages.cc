@@ -1,5 +1,6 @@
 #include "operators/task/serde_outages.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -19,14 +20,14 @@ constexpr Duration kSerdeBackoffMax = std::chrono::seconds(5);
 void SerdeOutages::report(const std::string& waiter, const Error& error, MonotonicTime now) {
   {
     const MutexLock lock(mutex_);
-    entries_[waiter] = {error.to_string(), now};
+    entries_[waiter] = {plain_error_text(error), now};
     if (now < next_warning_) {
       return;
     }
     next_warning_ = now + kSerdeWarningInterval;
   }
   WEIR_WARN("a serde is unavailable; its records wait and are retried waiting=\"{}\" error=\"{}\"",
-            waiter, error.to_string());
+            waiter, plain_error_text(error));
 }
 
 void SerdeOutages::end(const std::string& waiter) {

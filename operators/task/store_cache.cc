@@ -1,3 +1,5 @@
+#include "operators/task/cache_pacer.h"
+
 #include <weir/operators/internal/store_cache.h>
 #include <weir/runtime/assert.h>
 
@@ -30,6 +32,16 @@ StoreCache::StoreCache(state::KeyValueStore& store, TaskContext& task, CacheBudg
 
 StoreCache::~StoreCache() {
   budget_.bytes_used -= counted_bytes_;
+  if (pacer_ != nullptr) {
+    pacer_->remove_waiting(paced_results_);
+  }
+}
+
+void StoreCache::committed() {
+  emitted_early_.clear();
+  if (pacer_ != nullptr) {
+    pacer_->committed();
+  }
 }
 
 void StoreCache::emit_now(const Entry& entry, NullableBytes old_value, Timestamp timestamp,
@@ -54,7 +66,11 @@ void StoreCache::account(Flow& flow) {
   const std::size_t now = store_.pending_bytes() + headers_bytes_;
   budget_.bytes_used += now - counted_bytes_;
   counted_bytes_ = now;
-  if (budget_.bytes_used > budget_.bytes_max) {
+  if (pacer_ != nullptr) {
+    pacer_->remove_waiting(std::exchange(paced_results_, store_.pending_count()));
+    pacer_->add_waiting(paced_results_);
+  }
+  if (budget_.bytes_used > budget_.bytes_max || (pacer_ != nullptr && pacer_->is_full())) {
     flush(flow.record.stream_time, true);
   }
 }
@@ -76,6 +92,28 @@ void StoreCache::flush(Timestamp stream_time, bool early) {
   if (store_.pending_count() == 0) {
     return;
   }
+  if (pacer_ == nullptr) {
+    emit_pending(stream_time, early);
+    return;
+  }
+  pacer_->begin_flush();
+  emit_pending(stream_time, early);
+  pacer_->end_flush();
+  task_.timer().read_at_next_step();
+  pacer_->remove_waiting(std::exchange(paced_results_, 0));
+}
+
+void StoreCache::pace(const Entry& emitted) {
+  if (pacer_ == nullptr) {
+    return;
+  }
+  if (Status paced = pacer_->emitted(state::KeyValueStore::key(emitted)); !paced.ok()) {
+    task_.fail(std::move(paced).error().with_context("store " + store_.options().name),
+               FailureKind::kInfrastructure);
+  }
+}
+
+void StoreCache::emit_pending(Timestamp stream_time, bool early) {
   const std::vector<Entry*> pending = store_.take_pending();
   budget_.bytes_used -= counted_bytes_;
   counted_bytes_ = 0;
@@ -100,6 +138,7 @@ void StoreCache::flush(Timestamp stream_time, bool early) {
       flow.record.headers = found->second.view();
     }
     emission_->emit(*entry, sends_old_values_ ? forwarded_value(*entry) : NullableBytes(), flow);
+    pace(*entry);
     if (early && (can_delete_ || sends_old_values_)) {
       // Without old values, it only matters whether there is one. A copy would double the store.
       const NullableBytes value = state::KeyValueStore::value(*entry);

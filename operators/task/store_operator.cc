@@ -69,7 +69,7 @@ void StoreOperator::receive_run(std::span<const RecordView> records, Flow& flow,
   for (std::size_t i = 0; i < std::min(count, kSlotsAhead); ++i) {
     look_up(i);
   }
-  for (progress = 0; progress < count && !site_.task.stops_run(); ++progress) {
+  for (progress = 0; progress < count && !site_.task.stops_before(progress); ++progress) {
     if (progress % kRowsLoadedTogether == 0 && versions_ == nullptr) {
       load_rows(store_, records.subspan(progress));
     }

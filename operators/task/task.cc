@@ -18,11 +18,6 @@ namespace {
 // The values that are decoded for their timestamps are still in the CPU's cache when they are used.
 constexpr std::size_t kAdmittedRecordsMax = 256;
 
-// The commit interval is at most half of transaction.timeout.ms, and a piece may begin at its end.
-Duration longest_piece(std::int64_t commit_interval_ms) {
-  return std::chrono::milliseconds(std::max<std::int64_t>(commit_interval_ms / 2, 250));
-}
-
 // weir.upgrade.accept=repartition:TOPIC puts a copy of TOPIC between it and its source.
 std::string_view topic_for_serdes(const Plan& plan, std::string_view topic) {
   constexpr std::string_view kCopySuffix = "-by-key-repartition";
@@ -45,7 +40,11 @@ class Task::Builder final : public Wiring, public TaskWiring {
     return *emitters_[id];
   }
   void set_emitter(NodeId id, EmitterBase& emitter) override { emitters_[id] = &emitter; }
-  SinkBuffer& sink(std::string_view topic) override { return *task_.sinks_.find(topic)->second; }
+  SinkBuffer& sink(std::string_view topic) override {
+    const auto& renamed = task_.parts_.plan->renamed_topics;
+    const auto other = renamed.find(topic);
+    return *task_.sinks_.find(other == renamed.end() ? topic : other->second)->second;
+  }
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }
   StoreBounds& store_bounds() override { return task_.store_bounds_; }
@@ -79,7 +78,7 @@ class Task::Builder final : public Wiring, public TaskWiring {
     const PlanNode& planned = task_.parts_.plan->nodes[id];
     const bool has_topic = planned.kind == NodeKind::kSink && !planned.topics.empty();
     task_.counters_.add(id, made, emitters_[id],
-                        has_topic ? &sink(planned.topics.front()) : nullptr);
+                        has_topic ? task_.sinks_.at(planned.topics.front()).get() : nullptr);
   }
 
  private:
@@ -109,8 +108,7 @@ Task::Task(TaskParts parts)
     : parts_(std::move(parts)),
       task_id_(parts_.id.to_string()),
       retry_(parts_.outages, "task " + task_id_),
-      release_pauses_(context_, store_bounds_, times_, *parts_.clock,
-                      longest_piece(parts_.commit_interval_ms)),
+      release_pauses_(context_, store_bounds_, times_),
       idle_(parts_.idle_advance_ms) {
   release_pauses_.set_allowed(parts_.allows_pauses);
   context_.set_serdes(parts_.serdes);
@@ -284,9 +282,11 @@ void Task::make_nodes() {
       }
     }
   }
+  pace_caches();
 }
 
 Status Task::close() {
+  start_timer();
   run_users_code([&] {
     for (const Step& step : steps_) {
       if (step.node->is_open()) {
@@ -368,6 +368,14 @@ void Task::add(std::size_t index, RecordBlock block) {
   }
   readers_[index].staged.add(std::move(block));
   admit(index);
+}
+
+void Task::insert(std::size_t index, RecordBlock block) {
+  block.next_offset = fifos_.position(index);
+  block.leader_epoch = fifos_.leader_epoch(index);
+  fifos_.begin_insertion(index, block.records.front().offset);
+  readers_[index].timestamps.forget_records();
+  add(index, std::move(block));
 }
 
 void Task::reset_input(std::size_t index) {
@@ -487,6 +495,8 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
       retry_.succeeded();  // this outage is a new one
     }
     begin_outage(std::move(outage).error(), run.partition, run.records[--done].offset);
+  } else if (context_.take_deferral()) {
+    --done;
   }
   if (timer_time_ != nullptr && !flow.is_untimed) {
     for (const RecordView& record : run.records.first(done)) {
@@ -606,6 +616,7 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
 
 Result<std::size_t> Task::process(std::size_t records_max) {
   std::size_t processed = 0;
+  start_timer();
   WEIR_TRY(has_outage_ ? retry_after_outage() : Status());
   while (processed < records_max && !has_outage_ && !is_releasing()) {
     WEIR_TRY_ASSIGN(const std::optional<PartitionGroup::Run> run,
@@ -618,7 +629,7 @@ Result<std::size_t> Task::process(std::size_t records_max) {
     }
     WEIR_TRY_ASSIGN(const std::size_t count, process_next(*run));
     processed += count;
-    if (count == 0 || ends_turn()) {
+    if (count == 0 || ends_turn() || context_.timer().step()) {
       break;
     }
   }
@@ -695,6 +706,7 @@ Status Task::punctuate_wall_clock() {
   if (wall_clock_punctuations_.empty() || is_releasing()) {
     return {};
   }
+  start_timer();
   WEIR_TRY(punctuate(wall_clock_punctuations_, parts_.clock->now()));
   return flush_sinks();
 }
@@ -757,6 +769,7 @@ void Task::flush_caches(bool early) {
 }
 
 Status Task::flush_results() {
+  start_timer();
   run_users_code([&] {
     flush_caches(false);
     if (release_schedule_ != nullptr && !context_.failed()) {

@@ -46,7 +46,7 @@ struct TaskParts {
   std::string application_id;
   RecordSink* sink = nullptr;
   CacheBudget* cache_budget = nullptr;
-  const Clock* clock = nullptr;
+  const Clock* clock = &system_clock();
   ErrorPolicies errors;
   std::vector<state::KeyValueStore*> stores;  // in the order of the sub-topology
   std::size_t sink_records_max = SinkBuffer::kRecordsMax;
@@ -66,6 +66,8 @@ struct TaskParts {
   bool allows_pauses = true;         // every possible next owner can continue a paused release
   // Takes the dead letter of a record that stops the task, whose transaction is aborted. Null: `sink`.
   RecordSink* fatal_letters = nullptr;
+  // The pacer of a store. Empty: only memory limits the record caches.
+  std::function<CachePacer&(const std::string& store)> cache_pacer = {};
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.
@@ -100,16 +102,26 @@ class Task final : private ProcessorHost {
   const std::vector<TopicPartition>& inputs() const { return inputs_; }
   // Takes a block of input `index`.
   void add(std::size_t index, RecordBlock block);
+  // Takes redriven records, which leave the input's position as it is.
+  // Requires: is_drained(), and their offsets ascend and are below that position.
+  void insert(std::size_t index, RecordBlock block);
   // Discards the records of input `index`.
   void reset_input(std::size_t index);
+  bool is_drained(std::size_t index) const {
+    return fifos_.buffered(index) == 0 && readers_[index].staged.empty();
+  }
   // The records of a direct input that are fetched and not processed.
   std::size_t buffered(std::size_t index) const {
     return fifos_.buffered(index) + readers_[index].staged.size();
   }
   // Restore them before init().
   OperatorTimes& times() { return times_; }
-  // Whether an input has records that were not fetched yet. A lagging task is not idle.
-  void set_lagging(bool is_lagging) { is_lagging_ = is_lagging; }
+  // The records of its inputs that were not fetched yet.
+  struct Unread {
+    bool is_lagging = false;            // there are some, so the task is not idle
+    std::optional<TaskWait> wait = {};  // the task needs records that cannot be fetched yet
+  };
+  Unread& unread() { return unread_; }
   PartitionGroup& fifos() { return fifos_; }
   const PartitionGroup& fifos() const { return fifos_; }
   CutGate& gate() { return gate_; }
@@ -188,7 +200,9 @@ class Task final : private ProcessorHost {
   LateRecords& late_records() { return context_.late_records(); }
   Timestamp event_time() const { return fifos_.stream_time(); }
   std::size_t held_records() const { return order_ == nullptr ? 0 : order_->held_records(); }
-  std::optional<TaskWait> wait() const { return order_ == nullptr ? std::nullopt : order_->wait(); }
+  std::optional<TaskWait> wait() const {
+    return order_ == nullptr || unread_.wait ? unread_.wait : order_->wait();
+  }
   // Passes that went on without a record of an input (Kafka's enforced-processing).
   Counter& enforced_counter() { return enforced_; }
   // Records that a producer placed with an earlier partition count, above the cut.
@@ -243,6 +257,8 @@ class Task final : private ProcessorHost {
   Result<std::unique_ptr<SinkBuffer>> make_sink(RecordSink& sink, const std::string& topic_on_log);
   void make_order();
   void make_nodes();
+  void pace_caches();
+  void start_timer();
   Status prepare_outputs();
   void enqueue(std::size_t index, RecordBlock block);
   // Extracts the timestamps of the next staged records, if the input's FIFO needs them.
@@ -352,10 +368,10 @@ class Task final : private ProcessorHost {
   std::vector<StreamTimer*> timers_;
   IdleTimer idle_;
   MonotonicTime upstream_quiet_at_{};
+  Unread unread_;
   std::vector<Step> steps_;  // parents first; go before what they use
   bool are_outputs_prepared_ = false;
   bool has_outage_ = false;  // an outage has occurred since process() last began
-  bool is_lagging_ = false;
   bool has_work_ = false;
   bool wants_commit_ = false;
 };

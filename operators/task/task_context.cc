@@ -1,5 +1,6 @@
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/internal/sink_nodes.h>
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -209,7 +210,8 @@ void TaskContext::follow_policy(ErrorStage stage, Error error, const Flow& flow,
     return;
   }
   if (dropped_counter(reason).value() == 0) {
-    WEIR_WARN("record skipped stage={} error=\"{}\"", drop_reason_name(reason), error.to_string());
+    WEIR_WARN("record skipped stage={} error=\"{}\"", drop_reason_name(reason),
+              plain_error_text(error));
   }
   drop(reason, flow, name);
 }
@@ -230,8 +232,14 @@ void TaskContext::write_dead_letter(ErrorResponse then, const Error& error, cons
   headers.add("__streams.errors.partition",
               ByteView(std::to_string(flow.record.partition.value())));
   headers.add("__streams.errors.offset", ByteView(std::to_string(flow.record.offset.value())));
-
   const bool is_fatal = then == ErrorResponse::kFail;
+  if (!place_.group.empty()) {
+    headers.add(kTaskLetterGroup, place_.group);
+    if (is_fatal) {
+      headers.add(kTaskLetterStopped, ByteView("true"));
+    }
+  }
+
   SinkBuffer& letters = is_fatal ? *fatal_letters_ : *dead_letters_;
   std::string& out = letters.bytes();
   SinkMark mark{.begin = out.size()};

@@ -28,6 +28,7 @@ bool Task::continues_release() const {
 }
 
 Status Task::continue_release() {
+  start_timer();
   has_work_ = true;
   run_users_code([&] {
     release_pauses_.resume();
@@ -68,7 +69,7 @@ void Task::set_closing(bool is_closing) {
 }
 
 bool Task::is_idle() const {
-  return !is_lagging_ && !has_outage_ && fifos_.empty() && held_records() == 0 &&
+  return !unread_.is_lagging && !has_outage_ && fifos_.empty() && held_records() == 0 &&
          fifos_.stream_time() >= 0;
 }
 
@@ -89,6 +90,7 @@ Status Task::advance_idle_time() {
   const Timestamp time = add_or_max(fifos_.stream_time(), elapsed);
   fifos_.raise_stream_time(time);
   has_work_ = true;
+  start_timer();
   WEIR_TRY(punctuate(stream_punctuations_, time));
   rest_of_advance_ = Idling{time};
   return continue_advance("advancing idle time");
@@ -111,6 +113,7 @@ bool Task::continue_with(Idling& idling) {
 
 Status Task::close_windows(std::uint32_t stage, Timestamp stamp_time) {
   has_work_ = true;
+  start_timer();
   set_closing(true);
   rest_of_advance_ = Closing{stage, stamp_time};
   return continue_advance("closing windows at the end of the input");

@@ -113,7 +113,7 @@ void WindowAggregator::receive_run(std::span<const RecordView> records, Flow& fl
                                    std::size_t& progress) {
   constexpr std::size_t kBatch = 32;
   constexpr std::size_t kLoadedTogether = 128;
-  for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+  for (progress = 0; progress < records.size() && !site_.task.stops_before(progress); ++progress) {
     if (progress % kLoadedTogether == 0 && rows().may_be_checkpointed()) {
       load_rows(records.subspan(progress, std::min(kLoadedTogether, records.size() - progress)));
     }

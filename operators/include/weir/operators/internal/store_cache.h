@@ -12,6 +12,8 @@
 
 namespace weir::internal {
 
+class CachePacer;
+
 // A thread's share of statestore.cache.max.bytes, used by all stores of its tasks.
 // Threading: confined to the thread.
 struct CacheBudget {
@@ -24,7 +26,7 @@ struct CacheBudget {
 // commits or the thread's share is used up.
 //
 // Ownership: borrows all. Threading: confined to the task.
-// Bounds:    the budget; a result over it flushes all waiting results of this store.
+// Bounds:    the budget and the pacer; a result over either flushes all waiting results of this store.
 class StoreCache {
  public:
   using Entry = state::KeyValueStore::Entry;
@@ -51,6 +53,8 @@ class StoreCache {
     can_delete_ = can_delete_ || can_delete;  // the inputs of a cogroup share a cache
     sends_old_values_ = sends_old_values;
   }
+  // Borrows `pacer`.
+  void set_pacer(CachePacer& pacer) { pacer_ = &pacer; }
   bool has_emission() const { return emission_ != nullptr; }
   bool sends_old_values() const { return sends_old_values_; }
   // Whether updated() wants to know what was stored before.
@@ -84,12 +88,14 @@ class StoreCache {
   // All waiting results leave. `early`: before a commit, because the cache is full.
   void flush(Timestamp stream_time, bool early = false);
   // Behind promote().
-  void committed() { emitted_early_.clear(); }
+  void committed();
 
  private:
   void emit_now(const Entry& entry, NullableBytes old_value, Timestamp timestamp, Flow& flow);
   NullableBytes forwarded_value(const Entry& entry) const;
   void keep_headers(Entry* entry, HeadersView headers);
+  void emit_pending(Timestamp stream_time, bool early);
+  void pace(const Entry& emitted);
   void account(Flow& flow);
   bool is_needless_tombstone(const Entry& entry) const;
 
@@ -97,6 +103,8 @@ class StoreCache {
   TaskContext& task_;
   CacheBudget& budget_;
   Emission* emission_ = nullptr;
+  CachePacer* pacer_ = nullptr;
+  std::size_t paced_results_ = 0;  // our part of those that wait in the pacer
   std::vector<std::function<void(const Entry&)>> watchers_;
   bool is_caching_ = true;
   bool can_delete_ = false;
