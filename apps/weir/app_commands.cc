@@ -2,17 +2,22 @@
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/lib/report/app_report.h"
+#include "apps/lib/report/dead_letter_index.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/group_table.h"
 #include "apps/weir/report_access.h"
+#include "apps/weir/reset_inputs.h"
 
 #include <weir/operators/application_state.h>
+#include <weir/operators/internal/retired_letters.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <charconv>
+#include <map>
 #include <set>
 #include <unistd.h>
 
@@ -161,29 +166,85 @@ struct Reset {
     std::vector<OffsetMove> moves;          // of input topics
     std::vector<TopicPartition> forgotten;  // other committed offsets
   };
-  std::vector<std::string> topics;  // to delete
+  std::map<std::string, std::uint64_t> letters;  // to discard, by topic
+  std::vector<std::string> topics;               // to delete
   std::vector<Offsets> groups;
+  bool is_to_start = true;  // every input runs again from offset 0
 };
 
-Result<Reset::Offsets> plan_group_reset(Admin& admin, const std::string& group,
-                                        const std::vector<std::string>& inputs,
-                                        const std::vector<std::string>& deleted,
-                                        const OffsetTarget& target) {
-  Reset::Offsets reset{group, {}, {}};
-  std::vector<TopicPartition> read;
-  for (const std::string& topic : inputs) {
-    const Result<std::vector<TopicPartition>> partitions = report::partitions_of(admin, topic);
-    if (partitions.ok()) {
-      read.insert(read.end(), partitions->begin(), partitions->end());
-    } else if (partitions.error().code() != Errc::kUnknownTopic) {
-      return partitions.error();
+bool is_from_deleted_topic(const Reset& reset, const StoredDeadLetter& letter) {
+  return letter.source.has_value() && std::ranges::count(reset.topics, letter.source->topic) > 0;
+}
+
+// Selects the dead letters whose records run again, which a redrive would then apply twice.
+internal::LetterTest replayed_by(const Reset& reset) {
+  return [&reset](const StoredDeadLetter& letter) {
+    const auto group = std::ranges::find(reset.groups, letter.group, &Reset::Offsets::group);
+    if (group == reset.groups.end() || !letter.source.has_value()) {
+      return false;
+    }
+    const auto move = std::ranges::find(group->moves, *letter.source, &OffsetMove::partition);
+    if (move == group->moves.end()) {
+      return reset.is_to_start && is_from_deleted_topic(reset, letter);
+    }
+    std::int64_t offset = -1;
+    const std::string_view text = letter.source_offset;
+    std::from_chars(text.data(), text.data() + text.size(), offset);
+    return Offset(offset) >= move->next;
+  };
+}
+
+// The offsets of a repartition topic do not tell which input record a letter comes from.
+Status warn_of_untraceable_letters(Backend& log, const Reset& reset, const std::string& topic) {
+  const auto is_untraceable = [&reset](const StoredDeadLetter& letter) {
+    return is_from_deleted_topic(reset, letter);
+  };
+  WEIR_TRY_ASSIGN(const std::uint64_t count,
+                  internal::count_pending_letters(log, topic, is_untraceable));
+  if (count > 0) {
+    say("{}: warning: {} has dead letters from a repartition topic ({}), whose records may run "
+        "again; a redrive after this reset could apply them twice, so redrive them first\n",
+        kProgram, topic, count);
+  }
+  return {};
+}
+
+Status find_replayed_letters(Backend& log, Reset& reset) {
+  for (const Reset::Offsets& group : reset.groups) {
+    for (const OffsetMove& move : group.moves) {
+      reset.is_to_start = reset.is_to_start && move.next == Offset(0);
     }
   }
-  WEIR_TRY_ASSIGN(reset.moves, report::plan_offset_moves(admin, group, read, target));
+  report::DeadLetterIndex index(log, nullptr);
+  WEIR_TRY_ASSIGN(const auto topics, index.topics({.wait_max = std::chrono::minutes(1)}));
+  Status failure;
+  for (const report::DeadLetterTopic& one : topics) {
+    const Result<std::uint64_t> count =
+        internal::count_pending_letters(log, one.topic, replayed_by(reset));
+    if (!count.ok()) {
+      failure = count.error();
+      continue;
+    }
+    if (*count > 0) {
+      reset.letters[one.topic] = *count;
+    }
+    WEIR_TRY(reset.is_to_start ? Status() : warn_of_untraceable_letters(log, reset, one.topic));
+  }
+  return failure;
+}
+
+Result<Reset::Offsets> plan_group_reset(Admin& admin, const ApplicationPlan& plan,
+                                        const ApplicationPlan::Lanes* reader,
+                                        const std::vector<std::string>& deleted,
+                                        const OffsetTarget& target) {
+  const std::string& group = reader == nullptr ? plan.application_id : reader->group;
+  Reset::Offsets reset{group, {}, {}};
+  WEIR_TRY_ASSIGN(reset.moves, plan_input_moves(admin, plan, reader, target));
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> committed, admin.group_offsets(group));
   for (const auto& [partition, offset] : committed) {
     const bool goes_with_topic = std::ranges::find(deleted, partition.topic) != deleted.end();
-    if (!goes_with_topic && std::ranges::find(read, partition) == read.end()) {
+    if (!goes_with_topic &&
+        std::ranges::count(reset.moves, partition, &OffsetMove::partition) == 0) {
       reset.forgotten.push_back(partition);
     }
   }
@@ -198,27 +259,44 @@ Result<Reset> plan_reset(LogHandle& log, const ApplicationPlan& plan, const Offs
   topics.insert(plan.auxiliary_topics.begin(), plan.auxiliary_topics.end());
   for (const std::string& topic : topics) {
     const Result<TopicDescription> found = admin.describe_topic(topic);
+    // ACLs need not name a redrive topic that was never created.
+    const bool is_optional =
+        topic.find("-redrive") != std::string::npos && std::ranges::count(internal, topic) == 0;
     if (found.ok()) {
       reset.topics.push_back(topic);
-    } else if (found.error().code() != Errc::kUnknownTopic) {
+    } else if (const Errc code = found.error().code();
+               code != Errc::kUnknownTopic && (code != Errc::kUnauthorized || !is_optional)) {
       return found.error();
     }
   }
-  const auto add = [&](const std::string& group, const ApplicationPlan::Lanes* reader) -> Status {
+  std::vector<OffsetMove> moves;
+  const auto add = [&](const ApplicationPlan::Lanes* reader) -> Status {
     WEIR_TRY_ASSIGN(Reset::Offsets offsets,
-                    plan_group_reset(admin, group, plan.inputs_of(reader), reset.topics, target));
+                    plan_group_reset(admin, plan, reader, reset.topics, target));
+    moves.insert(moves.end(), offsets.moves.begin(), offsets.moves.end());
     reset.groups.push_back(std::move(offsets));
     return {};
   };
-  WEIR_TRY(add(plan.application_id, nullptr));
+  WEIR_TRY(add(nullptr));
   for (const ApplicationPlan::Lanes& lanes : plan.lanes) {
-    WEIR_TRY(add(lanes.group, &lanes));
+    WEIR_TRY(add(&lanes));
+  }
+  for (const std::string& remark : remarks_on_inputs(admin, plan, target, moves)) {
+    say("{}: {}\n", kProgram, remark);
+  }
+  if (const Status found = find_replayed_letters(log.backend(), reset); !found.ok()) {
+    say("{}: warning: do not redrive dead letters from before this reset, because some could not "
+        "be checked: {}\n",
+        kProgram, escaped(found.error().message()));
   }
   return reset;
 }
 
 // Interrupted at any point it can be run again: the plan that it follows goes last.
 Status execute_reset(LogHandle& log, const ApplicationFolder& folder, const Reset& reset) {
+  for (const auto& [topic, count] : reset.letters) {
+    WEIR_TRY(internal::retire_dead_letters(log.backend(), topic, replayed_by(reset)));
+  }
   for (const std::string& topic : reset.topics) {
     WEIR_TRY(log.admin().delete_topic(topic));
   }
@@ -249,6 +327,10 @@ void print_reset(const CommonOptions& common, const AppResetOptions& options,
   const auto field = [](const char* name, const std::string& value) {
     return report::Json{{name, value}};
   };
+  for (const auto& [topic, count] : reset.letters) {
+    line("discardDeadLetters", {field("topic", topic), report::Json{{"records", count}}},
+         fmt::format("discard dead letters of {} whose records run again: {}", topic, count));
+  }
   for (const std::string& topic : reset.topics) {
     line("deleteTopic", {field("topic", topic)}, fmt::format("delete topic {}", topic));
   }

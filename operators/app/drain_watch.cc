@@ -1,6 +1,9 @@
 #include "operators/app/drain_watch.h"
 
+#include "operators/app/task_redrives.h"
 #include "operators/commit/guarantee.h"
+
+#include <weir/runtime/logger.h>
 
 #include <algorithm>
 #include <utility>
@@ -47,22 +50,41 @@ std::vector<std::set<std::string>> drain_stages(const Plan& plan) {
   return stages;
 }
 
-StagedDrainWatch::StagedDrainWatch(AppCore& core)
-    : core_(core), stages_(drain_stages(core.plan())), drain_(core.end_of_input().begin_drain()) {}
+StagedDrainWatch::StagedDrainWatch(AppCore& core, OpenTransactions open)
+    : core_(core),
+      open_(open),
+      stages_(drain_stages(core.plan())),
+      drain_(core.end_of_input().begin_drain()) {}
 
-Result<std::unique_ptr<StagedDrainWatch>> StagedDrainWatch::make(AppCore& core) {
-  std::unique_ptr<StagedDrainWatch> watch(new StagedDrainWatch(core));
+Result<std::unique_ptr<StagedDrainWatch>> StagedDrainWatch::make(AppCore& core,
+                                                                 OpenTransactions open) {
+  std::unique_ptr<StagedDrainWatch> watch(new StagedDrainWatch(core, open));
   WEIR_TRY(watch->capture());
   return watch;
+}
+
+Offset StagedDrainWatch::input_end(const TopicPartition& partition,
+                                   const PartitionOffsets& offsets) const {
+  const bool awaits = open_ == OpenTransactions::kAwait;
+  if (offsets.last_stable < offsets.high_watermark) {
+    WEIR_WARN(
+        "an open transaction hides offsets {} to {} of {}, so {}; it ends when its producer "
+        "commits, aborts or times out application={}",
+        offsets.last_stable.value(), offsets.high_watermark.value() - 1, partition.to_string(),
+        awaits ? "the windows close only after it"
+               : "this run waits for it where time order matters, and otherwise leaves them out",
+        core_.options().application_id);
+  }
+  return awaits ? offsets.high_watermark : offsets.last_stable;
 }
 
 // Called without the lock: the object is new, or the caller moved on to another stage.
 Status StagedDrainWatch::capture() {
   std::set<std::string> topics;
-  bool is_stable_only = false;  // another producer's open transaction may never end
+  bool hides_transactions = false;
   {
     const MutexLock lock(mutex_);
-    is_stable_only = stage_ == 0 && reads_committed(core_.options());
+    hides_transactions = stage_ == 0 && reads_committed(core_.options());
     ends_.clear();
     if (stage_ < stages_.size()) {
       topics = stages_[stage_];
@@ -78,10 +100,12 @@ Status StagedDrainWatch::capture() {
     }
     WEIR_TRY(description.status());
     core_.check_input(name, description->id);
+    WEIR_TRY(capture_redrives(topic, description->partitions));
     for (std::int32_t p = 0; p < description->partitions; ++p) {
       const TopicPartition partition{name, PartitionId(p)};
       WEIR_TRY_ASSIGN(const PartitionOffsets offsets, admin.offsets(partition));
-      const Offset end = is_stable_only ? offsets.last_stable : offsets.high_watermark;
+      const Offset end =
+          hides_transactions ? input_end(partition, offsets) : offsets.high_watermark;
       if (end > offsets.log_start) {
         ends.emplace(partition, end);
       }
@@ -90,6 +114,41 @@ Status StagedDrainWatch::capture() {
   const MutexLock lock(mutex_);
   ends_ = std::move(ends);
   return {};
+}
+
+Status StagedDrainWatch::capture_redrives(const std::string& topic, std::int32_t partitions) {
+  const Plan& plan = core_.plan();
+  const std::string& application = core_.options().application_id;
+  const std::string input = topic_on_log(plan, application, topic);
+  for (const SubTopology& reader : plan.sub_topologies) {
+    if (std::ranges::count(reader.source_topics, topic) == 0 ||
+        (!reader.lanes.has_value() && !TaskRedrives::is_read(core_, input))) {
+      continue;
+    }
+    const std::string group = reader.lanes.has_value()
+                                  ? lanes_group(application, plan.nodes[*reader.lanes])
+                                  : application;
+    WEIR_TRY_ASSIGN(auto ends, unread_redrives(core_.backend().admin(), group, input));
+    // Nobody reads those of an input that was recreated with fewer partitions.
+    std::erase_if(ends, [&](const auto& end) { return end.first.partition.value() >= partitions; });
+    if (!ends.empty()) {
+      const MutexLock lock(mutex_);
+      redrives_.push_back({group, std::move(ends)});
+    }
+  }
+  return {};
+}
+
+Result<bool> StagedDrainWatch::has_redriven() {
+  for (; !redrives_.empty(); redrives_.pop_back()) {
+    Redrive& redrive = redrives_.back();
+    WEIR_TRY_ASSIGN(const auto commits, core_.backend().admin().group_offsets(redrive.group));
+    erase_committed(redrive.ends, commits);
+    if (!redrive.ends.empty()) {
+      return false;
+    }
+  }
+  return true;
 }
 
 // Whether the readers of the stage have released what the time of the drained input closes. They
@@ -124,7 +183,8 @@ Result<bool> StagedDrainWatch::done() {
           return false;
         }
       }
-      WEIR_TRY_ASSIGN(const bool is_released, has_released());
+      WEIR_TRY_ASSIGN(const bool is_redriven, has_redriven());
+      WEIR_TRY_ASSIGN(const bool is_released, is_redriven ? has_released() : Result<bool>(false));
       if (!is_released) {
         return false;
       }

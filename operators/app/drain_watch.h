@@ -4,6 +4,7 @@
 
 #include <weir/operators/app.h>
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
@@ -22,21 +23,34 @@ std::vector<std::set<std::string>> drain_stages(const Plan& plan);
 // Threading: thread-safe, as DrainWatch.
 class StagedDrainWatch final : public DrainWatch {
  public:
+  // What to do about the input behind another producer's open transaction. Both warn.
+  enum class OpenTransactions : std::uint8_t { kLeaveOut, kAwait };
+
   // Captures the ends of the first stage. Borrows `core`. Errors: Admin's.
-  static Result<std::unique_ptr<StagedDrainWatch>> make(AppCore& core);
+  static Result<std::unique_ptr<StagedDrainWatch>> make(AppCore& core, OpenTransactions open);
   Result<bool> done() override;
 
  private:
-  explicit StagedDrainWatch(AppCore& core);
+  StagedDrainWatch(AppCore& core, OpenTransactions open);
+  struct Redrive {
+    std::string group;
+    std::map<TopicPartition, Offset> ends;
+  };
+
   Status capture();
+  Offset input_end(const TopicPartition& partition, const PartitionOffsets& offsets) const;
+  Status capture_redrives(const std::string& topic, std::int32_t partitions);
+  Result<bool> has_redriven() WEIR_REQUIRES(mutex_);
   Result<bool> has_released() WEIR_REQUIRES(mutex_);
 
   AppCore& core_;
+  const OpenTransactions open_;
   Mutex mutex_;
   std::vector<std::set<std::string>> stages_ WEIR_GUARDED_BY(mutex_);
   std::shared_ptr<const void> drain_ WEIR_GUARDED_BY(mutex_);  // of EndOfInput, until it is done
   std::size_t stage_ WEIR_GUARDED_BY(mutex_) = 0;
   std::map<TopicPartition, Offset> ends_ WEIR_GUARDED_BY(mutex_);
+  std::vector<Redrive> redrives_ WEIR_GUARDED_BY(mutex_);  // that were unfinished at the capture
   std::vector<OrderBoard::Times> times_ WEIR_GUARDED_BY(mutex_);  // when the inputs were drained
 };
 

@@ -18,7 +18,7 @@ namespace weir::internal {
 struct OrderStage {
   std::string group;  // that commits their offsets
   std::vector<TopicPartition> partitions = {};
-  // By partition: another producer's open transaction does not count, because it may never end.
+  // By partition: the records from an open transaction on do not count.
   std::vector<bool> is_stable_only = {};
   // As in OrderPlan::Part.
   bool holds = false;

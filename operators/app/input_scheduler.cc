@@ -11,7 +11,7 @@ void InputScheduler::Input::restart() {
   held.clear();
   held_records = 0;
   released_end = next_released_end = kNoOffset;
-  known_end = earlier_end = kNoOffset;
+  known_end = earlier_end = round_position = round_end = cleared_end = kNoOffset;
 }
 
 void InputScheduler::add(Spec spec, State state, const PartitionOffsets& log) {
@@ -84,10 +84,10 @@ Duration InputScheduler::wait_max(std::size_t index, Activity activity, Monotoni
   } else if (activity == Activity::kWaitsForInput) {
     if (input.is_end_outdated && confirm_at_ > now) {
       wait = confirm_at_ - now;
-    } else if (input.idle_since.has_value()) {
+    } else if (input.idle_since.has_value() && input.blocked_offsets == 0) {
       wait = *input.idle_since - (now - options_.idle_max);
     } else {
-      wait = options_.is_shared ? kSharedFetchWait : Duration::zero();
+      wait = options_.is_shared || input.blocked_offsets > 0 ? kSharedFetchWait : Duration::zero();
     }
   }
   return release_at_.has_value() ? std::min<Duration>(wait, *release_at_ - now) : wait;
@@ -173,6 +173,23 @@ void InputScheduler::schedule_release(MonotonicTime now) {
   }
 }
 
+void InputScheduler::end_rounds(std::span<const Fetched> fetched) {
+  std::set<TaskId> unfinished;
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    const Input& input = inputs_[i];
+    if (input.round_end != kNoOffset &&
+        (fetched[i].position < input.round_end || !input.held.empty())) {
+      unfinished.insert(input.spec.task);
+    }
+  }
+  for (Input& input : inputs_) {
+    if (input.round_end != kNoOffset && !unfinished.contains(input.spec.task)) {
+      input.cleared_end = input.round_position;
+      input.round_end = kNoOffset;
+    }
+  }
+}
+
 // Partitions are fetched one after the other, so `is_at_end` may be older than a record of another
 // input. Only end offsets and partition counts that are read after that record was stored tell what
 // precedes it. The frontier does the same for a task that reads an ordered topic.
@@ -184,11 +201,15 @@ InputScheduler::Confirmation InputScheduler::plan_confirmation(std::span<const F
   if (!options_.confirms_ends) {
     return asked;
   }
+  end_rounds(fetched);
+  const bool checks_idle = options_.idle_check > Duration::zero() && now >= idle_check_at_;
+  idle_check_at_ = checks_idle ? now + options_.idle_check : idle_check_at_;
   std::set<TaskId> doubtful;
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     Input& input = inputs_[i];
     input.is_end_outdated =
-        input.is_end_outdated || (!input.spec.is_repartition && outdated.contains(input.spec.task));
+        input.is_end_outdated ||
+        (!input.spec.is_repartition && (checks_idle || outdated.contains(input.spec.task)));
     if (input.is_end_outdated && input.state != State::kGone && fetched[i].is_at_end) {
       doubtful.insert(input.spec.task);
     }
@@ -198,6 +219,7 @@ InputScheduler::Confirmation InputScheduler::plan_confirmation(std::span<const F
   }
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     if (const Spec& spec = inputs_[i].spec; doubtful.contains(spec.task) && !spec.is_repartition) {
+      inputs_[i].asked_position = fetched[i].position;
       asked.inputs.push_back(i);
       asked.topics.insert(spec.topic);
     }
@@ -215,10 +237,20 @@ void InputScheduler::confirm(const Confirmation& asked, std::span<const Offset> 
         std::min(std::max(confirm_at_, asked.began - kPauseMax) + (5 * (now - asked.began)),
                  now + kPauseMax);
   }
+  std::set<TaskId> in_round;
+  for (const Input& input : inputs_) {
+    if (input.round_end != kNoOffset) {
+      in_round.insert(input.spec.task);
+    }
+  }
   for (std::size_t i = 0; i < ends.size(); ++i) {
     Input& input = inputs_[asked.inputs[i]];
     input.earlier_end = std::exchange(input.known_end, ends[i]);
     input.is_end_outdated = false;
+    if (!in_round.contains(input.spec.task)) {
+      input.round_position = input.asked_position;
+      input.round_end = ends[i];
+    }
   }
 }
 
@@ -231,6 +263,10 @@ bool InputScheduler::update_awaited(std::size_t index, const Fetched& fetched, b
                                     MonotonicTime now) {
   WEIR_ASSERT(deliveries_.empty() && unchecked_topics_.empty() && outdated_tasks_.empty());
   Input& input = inputs_[index];
+  input.blocked_offsets =
+      fetched.is_at_end && !fetched.is_paused
+          ? std::max<std::int64_t>(input.known_end.value() - fetched.position.value(), 0)
+          : 0;
   const auto idle = input.spec.loads_first ? std::chrono::milliseconds(0) : options_.idle_max;
   if (idle.count() < 0 || input.state == State::kGone) {
     return false;
@@ -239,8 +275,7 @@ bool InputScheduler::update_awaited(std::size_t index, const Fetched& fetched, b
   if (input.is_expected || input.needs_cuts()) {
     return input.timing != Timing::kUntimed;
   }
-  const bool may_have_more =
-      is_lagging(index, fetched) || input.is_end_outdated || fetched.position < input.known_end;
+  const bool may_have_more = is_lagging(index, fetched) || input.is_end_outdated;
   if (has_records) {
     input.idle_since.reset();
     return may_have_more || idle.count() != 0;  // applies once these are processed
@@ -252,11 +287,18 @@ bool InputScheduler::update_awaited(std::size_t index, const Fetched& fetched, b
   return now - *input.idle_since < idle;
 }
 
+bool InputScheduler::is_only_blocked(std::size_t index) const {
+  const Input& input = inputs_[index];
+  return input.blocked_offsets > 0 && !input.is_expected && input.held.empty() &&
+         options_.idle_max.count() == 0;
+}
+
 // A paused partition may have received records since it was last polled.
 bool InputScheduler::is_lagging(std::size_t index, const Fetched& fetched) const {
   const Input& input = inputs_[index];
   return input.state != State::kGone &&
-         (fetched.is_paused || !fetched.is_at_end || input.is_expected || !input.held.empty());
+         (fetched.is_paused || !fetched.is_at_end || input.is_expected || !input.held.empty() ||
+          fetched.position < input.known_end);
 }
 
 void InputScheduler::check_invariants() const {

@@ -41,6 +41,9 @@ class InputScheduler {
     bool reads_committed = false;
     bool is_shared = false;  // the log is in another process
     Duration family_delay = kFamilyDelay;
+    // Idle time must not pass an open transaction, which no fetch reveals. If this is not zero, the
+    // end offsets are also confirmed at this interval.
+    Duration idle_check = Duration::zero();
   };
   // An input changes its state only in this order.
   enum class State {
@@ -110,7 +113,8 @@ class InputScheduler {
   std::vector<RecordBlock> take_deliveries() { return std::exchange(deliveries_, {}); }
   // `fetched`: by input. Unless it has no inputs, pass the result to confirm() or postpone().
   [[nodiscard]] Confirmation plan_confirmation(std::span<const Fetched> fetched, MonotonicTime now);
-  // `ends`: the readable ends of `asked.inputs`.
+  // `ends`: up to where `asked.inputs` must be read. For a task that uses time, they include the
+  // records behind an open transaction.
   void confirm(const Confirmation& asked, std::span<const Offset> ends, MonotonicTime now);
   // The log did not answer.
   void postpone(const Confirmation& asked, MonotonicTime now);
@@ -125,6 +129,13 @@ class InputScheduler {
   std::size_t held_records(std::size_t index) const { return inputs_[index].held_records; }
   // As of the start or the last block.
   Offset readable_end(std::size_t index) const { return inputs_[index].readable_end; }
+  // As of update_awaited(): the offsets that the input has, but that cannot be fetched yet.
+  std::int64_t blocked_offsets(std::size_t index) const { return inputs_[index].blocked_offsets; }
+  // Whether nothing but those offsets is a reason to await the input.
+  bool is_only_blocked(std::size_t index) const;
+  // The input's records below this offset need not wait for blocked offsets, which were stored after
+  // them. Otherwise a producer that always has a transaction open would hold them back for good.
+  Offset cleared_end(std::size_t index) const { return inputs_[index].cleared_end; }
   // Whether the input has records that its task has not received.
   bool is_lagging(std::size_t index, const Fetched& fetched) const;
 
@@ -151,6 +162,13 @@ class InputScheduler {
     Offset known_end = kNoOffset;
     Offset earlier_end = kNoOffset;
     bool is_end_outdated = false;
+    std::int64_t blocked_offsets = 0;
+    // A round is a confirmation whose ends stay fixed until all inputs of the task have reached them.
+    // That clears the records which were fetched before it.
+    Offset asked_position = kNoOffset;
+    Offset round_position = kNoOffset;
+    Offset round_end = kNoOffset;  // unset between rounds
+    Offset cleared_end = kNoOffset;
     std::vector<RecordBlock> held = {};
     std::size_t held_records = 0;
     Offset released_end = kNoOffset;       // the delay is over for the records below it
@@ -168,6 +186,7 @@ class InputScheduler {
   void deliver(std::size_t index, RecordBlock block);
   void deliver_due(std::size_t index);
   void schedule_release(MonotonicTime now);
+  void end_rounds(std::span<const Fetched> fetched);
 
   const Options options_;
   std::vector<Input> inputs_;
@@ -176,6 +195,7 @@ class InputScheduler {
   std::set<TaskId> outdated_tasks_;  // by the deliveries since plan_confirmation()
   std::optional<MonotonicTime> release_at_;
   MonotonicTime confirm_at_{};  // no confirmation begins before
+  MonotonicTime idle_check_at_{};
 };
 
 }  // namespace weir::internal

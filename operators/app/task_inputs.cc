@@ -63,13 +63,16 @@ void warn_if_order_outgrows_budget(const std::string& topic) {
 
 InputScheduler::Options scheduler_options(AppCore& core) {
   const AppOptions& options = core.options();
-  return {
-      .idle_max = std::chrono::milliseconds(options.max_task_idle_ms),
-      .confirms_ends = options.max_task_idle_ms >= 0 && options.repartition_order != "arrival",
-      .reads_committed = reads_committed(options),
-      .is_shared = core.backend().is_shared(),
-      // With manual stepping the clock may stand still, so the delay is one step.
-      .family_delay = options.manual_stepping ? Duration::zero() : InputScheduler::kFamilyDelay};
+  const bool checks_idle = options.idle_advance_ms > 0 && reads_committed(options);
+  const std::chrono::milliseconds idle_check(
+      std::clamp<std::int64_t>(options.idle_advance_ms / 2, 50, 60'000));
+  return {.idle_max = std::chrono::milliseconds(options.max_task_idle_ms),
+          .confirms_ends = options.max_task_idle_ms >= 0 && options.repartition_order != "arrival",
+          .reads_committed = reads_committed(options),
+          .is_shared = core.backend().is_shared(),
+          // With manual stepping the clock may stand still, so the delay is one step.
+          .family_delay = options.manual_stepping ? Duration::zero() : InputScheduler::kFamilyDelay,
+          .idle_check = checks_idle ? idle_check : Duration::zero()};
 }
 
 InputScheduler::Activity activity_of(const Task& task, std::size_t fifo) {
@@ -186,6 +189,9 @@ void TaskInputs::save_fetch_offsets() {
 Status TaskInputs::assign(const std::set<TaskId>& removed) {
   for (std::size_t i = inputs_.size(); i-- > 0;) {
     if (is_gone(i) || removed.contains(inputs_[i].task->id())) {
+      if (!is_gone(i)) {
+        redrives_.remove(inputs_[i].partition);
+      }
       inputs_.erase(inputs_.begin() + static_cast<std::ptrdiff_t>(i));
       scheduler_.remove(i);
     }
@@ -241,6 +247,7 @@ Status TaskInputs::add(const NewInput& added, const std::optional<CommittedOffse
                      .fetch_offset = start,
                      .is_repartition = core_.is_repartition(partition.topic),
                      .committed_progress = progress_of(last)});
+  redrives_.add(task, fifo);
   inputs_.back().was_gated = metadata.ok() && metadata->processors.contains(kGatedMark);
   scheduler_.add(
       {task.id(), partition.topic, inputs_.back().is_repartition, task.loads_first(fifo)},
@@ -282,6 +289,7 @@ Result<Offset> TaskInputs::start_of(const TopicPartition& partition,
 void TaskInputs::close() {
   lookahead_.clear();
   inputs_.clear();
+  redrives_.clear();
   scheduler_.clear();
   const MutexLock lock(source_mutex_);
   source_.reset();
@@ -340,7 +348,7 @@ void TaskInputs::charge(std::span<RecordBlock> blocks) const {
 void TaskInputs::update_pauses() {
   const std::size_t limit = buffered_records_max();
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    const bool pauses = is_full(i, limit);
+    const bool pauses = is_full(i, redrives_.is_due(inputs_[i].partition) ? 0 : limit);
     if (std::exchange(inputs_[i].paused, pauses) != pauses) {
       pauses ? source_->pause(i) : source_->resume(i);
     }
@@ -348,6 +356,7 @@ void TaskInputs::update_pauses() {
 }
 
 Status TaskInputs::poll(Duration timeout) {
+  WEIR_TRY(redrives_.poll(*group_));
   update_pauses();
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(poll_timeout(timeout)));
   charge(blocks);
@@ -413,14 +422,15 @@ Status TaskInputs::confirm_ends() {
   OrderStage stage;
   for (const std::size_t index : asked.inputs) {
     stage.partitions.push_back(inputs_[index].partition);
-    stage.is_stable_only.push_back(reads_committed(core_.options()));
+    stage.is_stable_only.push_back(reads_committed(core_.options()) &&
+                                   !uses_time(*inputs_[index].task));
   }
   const auto ranges = [&]() -> Result<std::vector<ReadRange>> {
     WEIR_TRY(notice_growth(asked.topics));
     return read_ranges(core_.backend().admin(), stage);
   }();
   if (!ranges.ok() && is_retriable(ranges.error().code())) {
-    WEIR_WARN("tasks with several inputs wait for their end offsets; retrying error=\"{}\"",
+    WEIR_WARN("tasks wait for the end offsets of their inputs; retrying error=\"{}\"",
               ranges.error().to_string());
     scheduler_.postpone(asked, core_.now());
     return {};
@@ -436,7 +446,7 @@ Status TaskInputs::confirm_ends() {
 
 void TaskInputs::update_tasks() {
   for (const Input& input : inputs_) {
-    input.task->set_lagging(false);
+    input.task->unread() = {};
   }
   const MonotonicTime now = core_.now();
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
@@ -445,9 +455,14 @@ void TaskInputs::update_tasks() {
     if (PartitionGroup& fifos = input.task->fifos(); fifos.size() > 1) {
       fifos.set_awaited(input.fifo,
                         scheduler_.update_awaited(i, source, fifos.buffered(input.fifo) != 0, now));
+      fifos.set_transactions(input.fifo, scheduler_.is_only_blocked(i), scheduler_.cleared_end(i));
+      if (const std::int64_t blocked = scheduler_.blocked_offsets(i);
+          blocked > 0 && !fifos.empty() && fifos.is_waiting_for(input.fifo)) {
+        input.task->unread().wait = {input.partition, blocked, fifos.partition_time(input.fifo)};
+      }
     }
     if (scheduler_.is_lagging(i, source)) {
-      input.task->set_lagging(true);
+      input.task->unread().is_lagging = true;
     }
   }
 }
@@ -486,6 +501,7 @@ std::vector<TaskInputs::Progress> TaskInputs::progress() const {
 void TaskInputs::mark_gone(std::size_t index) {
   Input& input = inputs_[index];
   scheduler_.set_gone(index);
+  redrives_.remove(input.partition);
   input.gate.reset();
   input.task->gate().set_cuts(input.fifo, {});
   input.task->reset_input(input.fifo);
@@ -501,7 +517,8 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
     mark_gone(block.assignment);
     return {};
   }
-  if (code == Errc::kOffsetOutOfRange) {
+  // With redriven records in the queue, the tasks resume from their last commit instead.
+  if (code == Errc::kOffsetOutOfRange && !redrives_.has_inserted(input.partition)) {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, core_.backend().admin().offsets(input.partition));
     WEIR_TRY_ASSIGN(
         const Offset start,
@@ -699,7 +716,7 @@ bool TaskInputs::has_uncommitted() const {
       return true;
     }
   }
-  return is_renewal_due();
+  return is_renewal_due() || redrives_.has_uncommitted();
 }
 
 bool TaskInputs::has_awaited_progress() const {
@@ -715,11 +732,13 @@ bool TaskInputs::has_awaited_progress() const {
 
 std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
   is_renewing_ = is_renewal_due();
+  const bool has_redriven = redrives_.has_uncommitted();  // which may have advanced time
   const bool needs_one = at_least_one && !has_uncommitted();
   std::vector<PartitionOffset> offsets;
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     const Input& input = inputs_[i];
-    const bool is_wanted = has_moved(i) || is_renewing_ || (needs_one && offsets.empty());
+    const bool is_wanted =
+        has_moved(i) || is_renewing_ || has_redriven || (needs_one && offsets.empty());
     if (is_gone(i) || !is_wanted) {
       continue;
     }
@@ -735,10 +754,12 @@ std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
     }
     offsets.emplace_back(input.partition, input.to_commit(is_closed(i)));
   }
+  redrives_.append_uncommitted(offsets);
   return offsets;
 }
 
 void TaskInputs::committed() {
+  redrives_.committed();
   if (is_renewing_) {
     renew_at_ = core_.now() + std::chrono::hours(1);
   }

@@ -4,6 +4,7 @@
 #include "operators/app/cut_lookahead.h"
 #include "operators/app/input_scheduler.h"
 #include "operators/app/misplaced_keys.h"
+#include "operators/app/task_redrives.h"
 #include "operators/task/task.h"
 
 #include <weir/runtime/backend.h>
@@ -155,6 +156,7 @@ class TaskInputs {
   CutLookahead lookahead_;
   MisplacedKeys misplaced_;
   InputScheduler scheduler_;
+  TaskRedrives redrives_{core_};
   std::vector<Input> inputs_;         // by assignment index, like the scheduler's
   std::uint64_t growth_version_ = 0;  // that the inputs reflect
   MonotonicTime renew_at_{};
