@@ -9,8 +9,10 @@ from plan import Plan
 from report import Failure, Fatal
 from servers import Servers
 from service import Service, note
-from workloads import WORKLOADS
+from sessions import Sessions
+from workloads import Export, Mirror, Pipeline
 
+WORKLOADS = {kind.name: kind for kind in (Pipeline, Sessions, Export, Mirror)}
 PROGRESS_SECONDS_MAX = 120
 EXIT_UNAVAILABLE = 4
 
@@ -24,7 +26,7 @@ class Deployment:
             service.name: service
             for service in [
                 *self.servers.nodes,
-                *(instance for workload in self.workloads.values() for instance in workload.instances),
+                *(instance for workload in self.workloads.values() for instance in workload.services()),
             ]
         }
         self.fatal: BaseException | None = None

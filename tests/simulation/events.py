@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import control
 from deployment import Deployment
-from plan import API_KEYS, Event
+from plan import API_KEYS, TROUBLES, Event
 from service import Service, note
 
 TRIGGER_SECONDS_MAX = 5
@@ -56,6 +56,10 @@ class Events:
         service = self.deployment.services.get(event.target)
         if event.action == "grow":
             self.grow(event)
+        elif event.action in TROUBLES:
+            self.deployment.workloads[event.target].trouble(event.action, event.amount)
+        elif event.action == "watch":
+            self.deployment.workloads[event.target].watch(event.amount)
         elif service and (service.process is None) == (event.action == "start"):
             for _ in self.alone(event.target, *[event.action] * (event.action in ("cut", "fill"))):
                 note(f"{event.action} {event.target} {event.other} {event.amount or ''} {event.trigger}")

@@ -3,6 +3,8 @@
 import collections
 import contextlib
 import subprocess
+import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from plan import Settings
@@ -10,6 +12,7 @@ from report import Fatal
 from servers import BIN, Servers
 
 PROGRAM = BIN / "simulation_program"
+Record = tuple[str, str, int | str, int]
 
 
 class Feeder:
@@ -20,7 +23,7 @@ class Feeder:
         self.is_transactional = "transactional.id" in settings
         settings = settings | ({"transactional.id": self.name} if self.is_transactional else {})
         self.sent: dict[str, dict[str, list[str]]] = collections.defaultdict(lambda: collections.defaultdict(list))
-        self.flushes = 0
+        self.flushes: list[tuple[float, list[Record]]] = []
         with open(f"{self.name}.times", "wb") as times, open(f"{self.name}.log", "wb") as log:
             self.process = subprocess.Popen(
                 [PROGRAM, "feed", servers.location, client, *(f"{name}={value}" for name, value in settings.items())],
@@ -30,12 +33,12 @@ class Feeder:
                 bufsize=0,
             )
 
-    def send(self, records: list[tuple[str, str, int, int]], form: str = "string", aborts: bool = False) -> None:
+    def send(self, records: list[Record], form: str = "string", aborts: bool = False) -> None:
         """The records are (topic, key, value, timestamp). The producer awaits them before it sends more."""
         for topic, key, value, _ in [] if aborts else records:
             self.sent[topic][key].append(str(value))
         lines = [f"{form} {topic} {key} {value} {timestamp}\n" for topic, key, value, timestamp in records]
-        self.flushes += 1
+        self.flushes.append((time.time(), [] if aborts else records))
         assert self.process.stdin
         with contextlib.suppress(BrokenPipeError):  # check() reports it
             self.process.stdin.write("".join([*lines, "abort\n" if aborts else "flush\n"]).encode())
@@ -44,8 +47,15 @@ class Feeder:
         """The seconds that each call of send() has taken."""
         return [float(line) for line in Path(f"{self.name}.times").read_text(encoding="utf-8").split()]
 
+    def acknowledgments(self) -> Iterator[tuple[float, Record]]:
+        """The wall-clock time at which each record was stored."""
+        stored = 0.0
+        for (sent, records), wait in zip(self.flushes, self.waits(), strict=True):
+            stored = max(stored, sent) + wait
+            yield from ((stored, record) for record in records)
+
     def is_idle(self) -> bool:
-        return len(self.waits()) == self.flushes
+        return len(self.waits()) == len(self.flushes)
 
     def check(self) -> None:
         if self.process.poll():

@@ -20,7 +20,9 @@ API_KEYS = {
 }
 NODES = {"directory": 0, "server": 1, "cluster": 3}
 FAULTS = ("kill", "pause", "cut", "reset", "fill", "days")
-OPERATIONS = ("start", "stop", "restart", "grow", "idle")
+OPERATIONS = ("start", "stop", "restart", "grow", "idle", "watch")
+TROUBLES = ("call", "flood", "refuse", "redrive")  # of one session; they are no faults
+WAIT_SECONDS_MAX = 3  # of the other sessions, during a `watch`
 INSTANCES = {"pipeline": 2, "sessions": 2, "export": 1, "mirror": 1}
 TRIGGERS = [f"{api} {direction}" for api in API_KEYS for direction in ("request", "response")]
 
@@ -97,11 +99,14 @@ class Plan:
         for owner in self.settings:
             require("owner of settings", owner, [*self.workloads, self.producer, *["server"] * bool(NODES[self.log])])
         for event in self.events:
-            require("action", event.action, OPERATIONS + FAULTS)
+            require("action", event.action, OPERATIONS + TROUBLES + FAULTS)
             require("trigger", event.trigger, ["", *TRIGGERS])
             require("other process", event.other, ["", *self.processes()])
             if event.action == "grow":
                 require("target of grow", event.target, self.workloads)
+            elif event.action in (*TROUBLES, "watch"):
+                require(f"target of {event.action}", event.target, ["sessions"])
+                require("workload", event.target, self.workloads)
             elif event.action not in ("idle", "days"):
                 targets = ["client", "server"] if event.trigger else self.processes()
                 require("target of a trigger" if event.trigger else "target", event.target, targets)
@@ -155,6 +160,12 @@ CHOICES: dict[str, list[Settings]] = {
     ],
     "sessions": [*GROUP_CHOICES, {"kind": "lanes"}, {"session.commit.interval.ms": 100}],
 }
+PACING_CHOICES: list[Settings] = [
+    {"session.rate.max": 30},
+    {"session.tenant.rate.max": 10},
+    {"session.batch.records.max": 5},
+    {"session.batch.records.max": 3, "session.batch.wait.ms": 400},
+]
 
 
 def generate(seed: int, log: str = "") -> Plan:
@@ -171,7 +182,7 @@ def generate(seed: int, log: str = "") -> Plan:
         for owner in owners
         if owner in CHOICES and seed % 2
     }
-    return Plan(
+    plan = Plan(
         seed,
         log,
         workloads,
@@ -181,6 +192,35 @@ def generate(seed: int, log: str = "") -> Plan:
         generate_events(rng, log, workloads),
         rng.choice([0.15, 0.3, 0.45]),
     )
+    return with_service_calls(plan) if "sessions" in workloads else plan
+
+
+def with_service_calls(plan: Plan) -> Plan:
+    """Adds limits, batches and troubles. It draws from its own generator, so the rest of a plan is independent."""
+    rng = random.Random(f"{plan.seed} calls")
+    events = list(plan.events)
+    for trouble in rng.sample(TROUBLES, rng.choice([0, 1, 1, 2])):
+        events.insert(rng.randint(1, len(events)), Event(0, trouble, "sessions", rng.randint(3, 7)))
+    if not plan.has_faults() and rng.random() < 0.6:
+        events = watched_trouble(rng, plan) + events
+    if "sessions" not in plan.settings:
+        return dataclasses.replace(plan, events=events)
+    pacing = {name: value for choice in PACING_CHOICES if rng.random() < 0.35 for name, value in choice.items()}
+    if events[0].action == "watch":  # this limit is close to the rate of the input
+        pacing.pop("session.rate.max", None)
+    if not plan.has_faults():  # even a short refusal would exhaust these
+        pacing["session.retry.max.attempts"] = 3
+    settings = plan.settings | {"sessions": plan.settings["sessions"] | pacing}
+    return dataclasses.replace(plan, events=events, settings=settings)
+
+
+def watched_trouble(rng: random.Random, plan: Plan) -> list[Event]:
+    """At most one deployment overlaps it. A directory's takeover and a static member's absence have their own waits."""
+    events = [Event(4, "watch", "sessions", 8), Event(0, rng.choice(["call", "flood"]), "sessions", 7)]
+    if NODES[plan.log] and not plan.setting("sessions", "group.instance.id") and rng.random() < 0.7:
+        deployment = [Event(1, "start", "sessions-2"), Event(rng.choice([1, 3]), "stop", "sessions-1")]
+        return [*events, *deployment, Event(0, "idle"), Event(0, "start", "sessions-1")]
+    return [*events, Event(0, "idle")]
 
 
 def generate_events(rng: random.Random, log: str, workloads: list[str]) -> list[Event]:

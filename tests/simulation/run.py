@@ -19,8 +19,15 @@ from workloads import Workload
 SAMPLE_SECONDS = 10
 STALLED_SAMPLES = 4
 START_SECONDS = 22  # a new instance counts as stalled after 20, and looks every second
+COMMIT_SECONDS_MAX = 2  # a backlog stretches the commit interval
 SEND_SECONDS_MAX = 15  # without faults
 MESSAGE = re.compile(r"^(?:DEBUG|INFO |WARN |ERROR|EVENT) (\d{4}\S+)")
+
+
+def offsets_after_next_commit(workload: Workload) -> set[tuple[str, int, int]]:
+    """An instance that has just resumed is healthy, but its offsets move only with its next commit."""
+    time.sleep(COMMIT_SECONDS_MAX)
+    return {(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets()}
 
 
 def watch_status(deployment: Deployment, workload: Workload) -> None:
@@ -28,6 +35,9 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
     samples: list[set[tuple[str, int, int]]] = []
     while True:
         time.sleep(SAMPLE_SECONDS)
+        if time.time() < workload.instances[0].busy_until:  # a long call holds back its partition's offset
+            samples.clear()
+            continue
         with deployment.has_no_commands:
             samples.append(
                 {(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets() if row["lag"]}
@@ -37,7 +47,7 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
                 stalled
                 and all(time.monotonic() - one.started_at > START_SECONDS for one in workload.instances if one.process)
                 and deployment.servers.run("status", *workload.status_options()).returncode == 0
-                and stalled & {(row["topic"], row["partition"], row["currentOffset"]) for row in workload.offsets()}
+                and stalled & offsets_after_next_commit(workload)
             ):
                 deployment.fail(
                     "silent", workload.name, f"{min(stalled)} has not moved, and weir status has no finding"
@@ -93,7 +103,7 @@ def stop_and_judge(deployment: Deployment) -> None:
     await_clean_status(deployment)
     note("everything stops")
     deployment.has_no_commands.acquire()
-    for instance in (instance for workload in workloads for instance in workload.instances if instance.process):
+    for instance in (instance for workload in workloads for instance in workload.services() if instance.process):
         deployment.stop(instance)
     for workload in workloads:
         workload.check_input()

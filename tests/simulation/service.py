@@ -27,6 +27,7 @@ class Service:
         self.starts = 0
         self.started_at = 0.0
         self.log_start = 0
+        self.busy_until = 0.0  # the wall-clock time at which a long call returns
 
     @property
     def incarnation(self) -> str:
@@ -50,7 +51,7 @@ class Service:
         assert process
         process.send_signal(number)
         try:
-            return process.wait(STOP_SECONDS_MAX)
+            return process.wait(STOP_SECONDS_MAX + max(self.busy_until - time.time(), 0))
         except subprocess.TimeoutExpired:
             raise Fatal(
                 "stop", self.name, f"it still runs {STOP_SECONDS_MAX} s after {signal.Signals(number).name}"

@@ -18,7 +18,7 @@ import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from plan import NODES, Plan, generate
+from plan import INSTANCES, NODES, Plan, generate
 from report import Failure, Report
 
 HERE = Path(__file__).resolve().parent
@@ -164,6 +164,7 @@ def parse_arguments() -> argparse.Namespace:
     )
     parser.add_argument("--scenario", type=Path, metavar="FILE", help="run this plan instead of generated ones")
     parser.add_argument("--log", choices=NODES, help="generate the plans for this kind of log")
+    parser.add_argument("--workload", choices=INSTANCES, help="skip the seeds whose plans lack this workload")
     parser.add_argument(
         "--jobs",
         type=int,
@@ -198,6 +199,7 @@ def main() -> int:
         dataclasses.replace(arguments.plan, seed=seed) if arguments.plan else generate(seed, arguments.log)
         for seed in arguments.seeds or [arguments.plan.seed]
     )
+    plans = (plan for plan in plans if arguments.workload in (None, *plan.workloads))
     failed = 0
     for outcome in simulate_all(plans, arguments.jobs):
         if arguments.verbose:

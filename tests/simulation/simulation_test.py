@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from unittest import mock
 
 import simulate
+from calls import Call, excess, longest_wait
 from histories import differences
 from plan import Event, Plan, generate
 from report import Failure, Report
@@ -121,6 +122,15 @@ server.recv(9)
         ):
             with self.subTest(found):
                 self.assertEqual([one.kind for one in differences("s", {"k": list("abc")}, {"k": list(found)})], kinds)
+
+    def test_a_burst_or_a_steady_excess_breaks_a_rate_limit(self) -> None:
+        self.assertEqual(excess([step / 4 for step in range(100)], 4), 0)
+        self.assertGreater(excess([step / 4.1 for step in range(100)], 4), 0)
+        self.assertGreater(excess([0, 9, 9], 4), 0)
+
+    def test_a_wait_ends_with_the_first_call_that_has_the_record(self) -> None:
+        calls = [Call("one", "k", 0, 1, 10), Call("one", "k", 1, 2, 15), Call("two", "k", 2, 1, 30)]
+        self.assertEqual(longest_wait(calls, {("k", 0): 0, ("k", 2): 11}), (4, ("k", 2)))
 
     def test_plans_with_unknown_names_are_refused(self) -> None:
         for seed in range(300):

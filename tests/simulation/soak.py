@@ -18,7 +18,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from deployment import Deployment
+from deployment import WORKLOADS, Deployment
 from events import Events
 from feeder import PROGRAM
 from histories import differences, histories
@@ -28,7 +28,7 @@ from report import Failure, Fatal
 from run import stop_and_judge
 from servers import BIN, Servers
 from service import Service
-from workloads import WORKLOADS, Workload
+from workloads import Workload
 
 FAULT_SECONDS = 30  # between two faults
 POLL_SECONDS = 5  # of the console, and between two samples

@@ -2,7 +2,6 @@
 
 import json
 import random
-import re
 import signal
 import subprocess
 import time
@@ -17,7 +16,6 @@ from plan import INSTANCES, Plan, Settings
 from report import Failure, Fatal
 from servers import BIN, Servers
 from service import Service
-from session_fleet import Event, expected_replies, violations
 
 TAKEOVER_SECONDS = 4
 
@@ -45,6 +43,10 @@ class Workload:
             {"group.instance.id": name} if "group.instance.id" in self.settings else {}
         )
         return Service(name, lambda incarnation: self.command(incarnation, settings), Path(name))
+
+    def services(self) -> list[Service]:
+        """Its instances, and what runs beside them."""
+        return self.instances
 
     def start(self) -> None:
         for topic, partitions in (self.inputs | self.outputs).items():
@@ -179,53 +181,6 @@ class Pipeline(Workload):
                 yield Failure(kind, self.name, f"{text}{self.model['text']}")
 
 
-class Sessions(Workload):
-    """tests/apps/session_program, whose replies hash each session's history."""
-
-    name = "sessions"
-    groups = ("sessions-lanes",)
-
-    def __init__(self, plan: Plan, servers: Servers) -> None:
-        super().__init__(plan, servers)
-        self.outputs = {"sessions.out": 1}
-        self.journal = Path("journal")
-        self.journal.touch()
-
-    def command(self, incarnation: str, settings: Settings) -> list[object]:
-        settings = {"kind": "processor", "application.id": self.name, **settings}
-        return [
-            BIN / "session_program",
-            self.servers.location,
-            ".",
-            incarnation,
-            *(f"{name}={value}" for name, value in settings.items()),
-        ]
-
-    def status_options(self) -> list[str]:
-        logs = (one.output() for one in self.instances if one.process)
-        return [f"--app-address={address}" for log in logs for address in re.findall(r"serving (\S+)", log)]
-
-    def on_crash(self, instance: Service) -> None:
-        with self.journal.open("a", encoding="utf-8") as journal:
-            journal.write(f"crash {instance.incarnation} - 0 0\n")
-
-    def judge(self) -> Iterator[Failure]:
-        unordered = self.misplaced["sessions.in"] if is_reported(self.name) else set()
-        lines = map(str.split, self.journal.read_text(encoding="utf-8").splitlines())
-        events = [Event(*line[:3], int(line[3]), int(line[4])) for line in lines]
-        if found := violations([event for event in events if event.session not in unordered]):
-            yield Failure("order", self.name, found[0])
-        expected = {
-            key: [f"{sequence} {state}" for sequence, state in expected_replies(len(values))]
-            for key, values in self.feeder.sent["sessions.in"].items()
-        }
-        replies = histories(self.servers.read("sessions.out"))
-        for key in unordered:  # their states depend on the order
-            for values in (expected, replies):
-                values[key] = [reply.split()[0] for reply in values[key]]
-        yield from differences(self.name, expected, replies, unordered | misplaced_keys(self.servers, "sessions.out"))
-
-
 class Copy(Workload):
     """A command that copies its input exactly once."""
 
@@ -301,6 +256,3 @@ class Mirror(Copy):
             check=False,
         )
         return map(json.loads, done.stdout.splitlines())
-
-
-WORKLOADS = {kind.name: kind for kind in (Pipeline, Sessions, Export, Mirror)}
