@@ -63,6 +63,8 @@ JOBS = {
     "durable-words": Job("durable-words.duckdb", "DuckDB"),
     "topic": Job("window-json.duckdb", "DuckDB", needs=("produce",)),
     "topic-64": Job("topic", "one partition", needs=("produce", "produce-keyed")),
+    "replay": Job("topic", "durable run", needs=("produce",)),
+    "replay.budget": Job("replay.tenth", "a tenth of the input", ("cpu", "peak_rss"), ("produce", "produce-tenth")),
     "produce-csv": Job("produce", "plain produce"),
     "produce-keyed": Job("produce", "plain produce"),
     "first-start": Job("first-start.few", f"{FEW_STORE_PARTITIONS} partitions"),
@@ -152,12 +154,12 @@ class Runs:
         check("word_count", lines_of(self._output.read_text()), expected)
         return usage
 
-    def produce(self, directory: str, name: str, partitions: int, *options: str) -> Usage:
-        data = self._new_directory(directory)
+    def produce(self, directory: str, name: str, partitions: int, *options: str, divisor: int = 1) -> Usage:
+        data, source = self._new_directory(directory), self._input(name, divisor)
         self._weir(data, "topic", "create", "readings", "--partitions", partitions, "--config", "retention.ms=-1")
-        usage = self._measure(self._command("weir", "--data", data, "produce", "readings", self._input(name), *options))
+        usage = self._measure(self._command("weir", "--data", data, "produce", "readings", source, *options))
         self._measure(self._command("weir", "--data", data, "consume", "readings"))
-        with self._output.open("rb") as found, self._input("rows.jsonl").open("rb") as expected:
+        with self._output.open("rb") as found, self._input("rows.jsonl", divisor).open("rb") as expected:
             if digest(found) != digest(expected):
                 sys.exit(f"files: the records that weir produce wrote for {name} differ from the lines of rows.jsonl")
         return usage
@@ -174,6 +176,13 @@ class Runs:
             start = datetime.datetime.fromtimestamp(int.from_bytes(key[-8:]) / 1000, datetime.UTC)
             found.append(f"{key[:-8].decode()}\t{start:%Y-%m-%dT%H:%M:%SZ}\t{celsius}")
         check(f"temperatures on {directory}", sorted(found), self._result_of(WINDOW, "rows.jsonl"))
+        return usage
+
+    def replay(self, directory: str, *options: str, divisor: int = 1) -> Usage:
+        """Replays the topic that `produce` has just written to this directory."""
+        expected = self._result_of(WINDOW, "rows.jsonl", divisor)
+        usage = self._measure(self._command("temperatures", "--data", self._folder / directory, "--replay", *options))
+        check(f"temperatures --replay on {directory}", lines_of(self._output.read_text()), expected)
         return usage
 
     def first_start(self, partitions: int) -> Usage:
@@ -205,6 +214,10 @@ def all_runs(runs: Runs, store_partitions: int) -> dict[str, Callable[[], Usage]
         "produce": bind(runs.produce, "one-partition", "rows.jsonl", 1),
         "produce-csv": bind(runs.produce, "csv", "rows.csv", 1, "--input-format", "csv"),
         "produce-keyed": bind(runs.produce, "64-partitions", "rows.jsonl", 64, *KEYED),
+        "produce-tenth": bind(runs.produce, "tenth", "rows.jsonl", 1, divisor=10),
+        "replay": bind(runs.replay, "one-partition"),
+        "replay.tenth": bind(runs.replay, "tenth", *BUDGET, divisor=10),
+        "replay.budget": bind(runs.replay, "one-partition", *BUDGET),
         "topic": bind(runs.topic, "one-partition"),
         "topic-64": bind(runs.topic, "64-partitions"),
         "first-start.few": bind(runs.first_start, FEW_STORE_PARTITIONS),

@@ -66,16 +66,17 @@ endif()
 # Other builds keep them in separate groups, so that local finds the demo's groups in ccache. If the demo fails to link,
 # add the file that defines the missing symbol to the exceptions.
 set(weir_unused_by_demo
-  "^log/(inspect|backup)/" "^log/client/embedded/(log_repair|bucket_takeover)" "^log/format/protocol/(frame|requests|backup_messages)"
+  "^log/(inspect|backup)/" "^log/client/embedded/(log_erasure|log_repair|bucket_takeover)"
+  "^log/format/protocol/(frame|requests|backup_messages)"
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http|lane)/"
   "^state/serde/(field_codec|json_(digits|kept_numbers|labels|layout|reader|scan|writer)|list_serde|protobuf_serde)"
   "^operators/(join|window|session)/" "^operators/task/lane_clock"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
-  "^operators/app/(handovers|user_topics)")
+  "^operators/app/(handovers|renamed_topics|replay_plan|user_topics)")
 set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)"
   "/window_(plan|shape)" "/suppress_plan" "/(calendar|time_zone|yearly_rule)"
-  "^runtime/lane/(commit_metadata|lane_map|retry_policy|session_claim)")
+  "^runtime/lane/(commit_metadata|lane_map|retry_policy|session_claim|session_settings)")
 
 # weir_is_unused_by_demo(VARIABLE SOURCE): SOURCE is relative to the project's root.
 function(weir_is_unused_by_demo variable source)

@@ -21,10 +21,10 @@ LARGE_CLASSES = {
     ("log/storage/partition/local_partition.h", "LocalPartition"): 53,
     ("log/storage/segment/segment.h", "Segment"): 31,
     ("log/storage/wal/write_ahead_log.cc", "WriteAheadLog::Core"): 38,
-    ("operators/app/app_core.h", "AppCore"): 52,
+    ("operators/app/app_core.h", "AppCore"): 50,
     ("operators/task/task.h", "Task"): 39,
-    ("runtime/lane/lane_shard.h", "LaneShard"): 32,
-    ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 47,
+    ("runtime/lane/lane_shard.h", "LaneShard"): 31,
+    ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 46,
 }
 SKIPPED_FOLDERS = {"data", "released", "__pycache__"}
 QUOTES_THE_RULES = ("scripts/check_style.py", "tests/scripts/")

@@ -22,8 +22,8 @@ from xml.sax.saxutils import escape
 from generated_page import ROOT, argument_parser, write_or_check
 
 RESULTS = ROOT / "bench/results"
-# The arguments of scripts/bench after each job's name. Jobs with many files are last, because ext4 creates files
-# slowly for minutes after it has deleted many.
+# The arguments of scripts/bench after each job's name, up to its dot. Jobs with many files are last, because ext4
+# creates files slowly for minutes after it has deleted many.
 JOBS = {
     "word-count": "--case 20k.fsync,1M.fsync,1M.fsync.exactly_once --records 10000000 --alone --no-instructions",
     "windows": "--case tumbling.1k,tumbling.1M,hopping-per-result.1M --alone --no-instructions",
@@ -41,6 +41,7 @@ JOBS = {
     "nexmark": "--one-thread",
     "second-thread": "",
     "files": "",
+    "files.replay": "replay replay.budget",
     "large-state": "--flink-share 0.125",
     "kafka-streams": "",
     "kafka-latency": "",
@@ -67,7 +68,7 @@ FILE_JOBS = {"durable-words": ("`word_count FILE`, which is durable", "1.5"),
              "produce-keyed": ("`weir produce` with key and time fields on 64 partitions", "2.5"),
              "first-start": ("first start with many store partitions, for each", "1.5")}
 # The comparisons whose pipelines run with the default processing.guarantee, and the output that each default gives.
-DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "files", "large-state", "kafka-streams"}
+DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "files", "files.replay", "large-state", "kafka-streams"}
 OUTPUTS = {"at_least_once": "at-least-once output", "auto": "exactly-once output"}
 SECONDS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
@@ -143,7 +144,7 @@ def product() -> dict[str, str]:
 
 def record(job: str) -> bool:
     """A failed run leaves the job's previous results in place."""
-    command = f"scripts/bench {job} {JOBS[job]}".strip()
+    command = f"scripts/bench {job.partition('.')[0]} {JOBS[job]}".strip()
     print(command, file=sys.stderr)
     measured = product()
     start = time.monotonic()
@@ -263,12 +264,23 @@ def files() -> dict[str, str]:
                                    [*reads, ["target", "1.2", "2.0", "11", ""]], "files")}
 
 
+def replay() -> str:
+    figure = functools.partial(Figure, "files.replay")
+    rows = {"CPU time, against a durable run": ("replay", "cpu", "0.6"),
+            "CPU time, against a tenth of the history": ("replay.budget", "cpu", "11"),
+            "peak memory, against a tenth of the history": ("replay.budget", "peak_rss", "")}
+    return table(["", "`--replay`", "baseline", "ratio", "target"],
+                 [[label, *Pair(figure(f"{job}.{metric}"), figure(f"{job}.baseline.{metric}")).cells(), target]
+                  for label, (job, metric, target) in rows.items()], "files.replay")
+
+
 def comparisons() -> dict[str, str]:
     queries = {"**geometric mean of q0 to q22**": "geometric_mean"} | {name: name for name in QUERIES} | {
         "`counts`": "counts", "`counts-nlohmann`": "counts-nlohmann"}
     return files() | {
         "flink": cpu_and_memory("nexmark", "query", {
             label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
+        "replay": replay(),
         "large-state": large_state(),
         "second-thread": second_thread(),
         "kafka-streams": cpu_and_memory("kafka-streams", "pipeline", {

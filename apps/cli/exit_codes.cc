@@ -3,6 +3,8 @@
 #include "apps/cli/escape.h"
 #include "apps/cli/output.h"
 
+#include <weir/runtime/internal/error_text.h>
+
 #include <fmt/format.h>
 
 #include <cstdio>
@@ -32,8 +34,11 @@ int report(const char* program, const Error& error) {
   // Usage errors list several mistakes, one per line.
   const bool is_list =
       error.code() == Errc::kInvalidConfig || error.code() == Errc::kInvalidArgument;
-  say("{}: {}: {}\n", program, errc_name(error.code()),
-      is_list ? error.message() : escaped(error.message()));
+  // The manual names damaged data by Kafka's error.
+  const std::string_view name = error.code() == Errc::kCorrupt
+                                    ? errc_name(error.code())
+                                    : weir::internal::plain_errc_name(error.code());
+  say("{}: {}: {}\n", program, name, is_list ? error.message() : escaped(error.message()));
   return exit_code(error);
 }
 

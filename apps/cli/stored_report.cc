@@ -89,4 +89,16 @@ Result<StoredLosses> report_stored(const char* program, log::StoredLog& stored,
   return losses;
 }
 
+Result<StoredLosses> report_stored_topics(const char* program, log::StoredLog& stored,
+                                          const std::vector<std::string>& topics, bool quiet) {
+  std::vector<TopicPartition> partitions;
+  for (const std::string& name : topics) {
+    WEIR_TRY_ASSIGN(const TopicDescription topic, stored.admin().describe_topic(name));
+    for (std::int32_t i = 0; i < topic.partitions; ++i) {
+      partitions.push_back({name, PartitionId(i)});
+    }
+  }
+  return report_stored(program, stored, partitions, quiet);
+}
+
 }  // namespace weir::cli

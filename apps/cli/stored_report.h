@@ -25,5 +25,8 @@ void report_lost(const char* program, const TopicPartition& name, const log::Los
 // Reads them through if that was not done yet. `quiet`: only losses and the ends of a bucket.
 Result<StoredLosses> report_stored(const char* program, log::StoredLog& stored,
                                    const std::vector<TopicPartition>& partitions, bool quiet);
+// The same for all partitions of these topics. Errors: also kUnknownTopic.
+Result<StoredLosses> report_stored_topics(const char* program, log::StoredLog& stored,
+                                          const std::vector<std::string>& topics, bool quiet);
 
 }  // namespace weir::cli

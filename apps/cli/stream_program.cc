@@ -100,15 +100,8 @@ class Run {
 
   Status open_stored() {
     WEIR_TRY_ASSIGN(stored_, log::StoredLog::open(options_.from_dir));
-    std::vector<TopicPartition> partitions;
-    for (const std::string& input : inputs_) {
-      WEIR_TRY_ASSIGN(const TopicDescription topic, stored_->admin().describe_topic(input));
-      for (std::int32_t i = 0; i < topic.partitions; ++i) {
-        partitions.push_back({input, PartitionId(i)});
-      }
-    }
-    WEIR_TRY_ASSIGN(
-        losses_, report_stored(program_.name.c_str(), *stored_, partitions, options_.common.quiet));
+    WEIR_TRY_ASSIGN(losses_, report_stored_topics(program_.name.c_str(), *stored_, inputs_,
+                                                  options_.common.quiet));
     return {};
   }
 
@@ -159,7 +152,7 @@ class Run {
     if (ends_as_node && view_) {
       worked = view_->load();
     }
-    Status stopped = app.stop(kDrainTime);
+    Status stopped = app.stop(std::max<Duration>(kDrainTime, app.hand_over_max()));
     if (!stopped.ok() && stopped.error().code() == Errc::kTimedOut) {
       in_time_ = false;
     }
@@ -483,6 +476,8 @@ Result<AppOptions> override_settings(AppOptions defaults,
   }
   parsed.serde_settings.merge(defaults.serde_settings);
   defaults.serde_settings = std::move(parsed.serde_settings);
+  parsed.session_settings.merge(defaults.session_settings);
+  defaults.session_settings = std::move(parsed.session_settings);
   return defaults;
 }
 
@@ -512,7 +507,8 @@ void add_application_options(CLI::App& app, StreamOptions& options) {
   add_http_option(app, options.http);
   add_console_options(app, options.console);
   app.add_option("--config", options.config,
-                 "Application setting, such as processing.guarantee=exactly_once_v2; repeatable")
+                 "Application setting, such as processing.guarantee=exactly_once_v2, or a "
+                 "session.* setting for lanes; repeatable")
       ->type_name("K=V")
       ->expected(1)
       ->take_all();

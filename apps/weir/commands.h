@@ -183,6 +183,9 @@ struct DlqOptions {
   std::uint32_t redrives_max = 3;  // redrive
   bool execute = false;            // redrive
   bool first_only = false;         // discard
+  std::optional<std::string> group;
+  bool to_source = false;      // redrive, discard
+  bool unquarantined = false;  // discard
 };
 int dlq_list(const CommonOptions& common, const DlqOptions& options);
 int dlq_show(const CommonOptions& common, const DlqOptions& options);

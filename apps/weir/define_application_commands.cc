@@ -114,6 +114,17 @@ void add_dlq_selection(CLI::App& command, DlqOptions& options) {
          {"permanent", "exhausted", "gap_timeout", "quarantined", "crash_loop"});
 }
 
+void add_dlq_group(CLI::App& command, DlqOptions& options) {
+  command.add_option("--group", options.group, "Only records of this group or application")
+      ->type_name("GROUP");
+}
+
+void add_dlq_target(CLI::App& command, DlqOptions& options) {
+  add_dlq_group(command, options);
+  command.add_flag("--to-source", options.to_source,
+                   "Write to the source topic, for all its consumers");
+}
+
 void define_dlq(CommandLine& line) {
   CLI::App& dlq = line.add_group("dlq", "Inspect and redrive dead-letter records");
   auto [list_command, listed] =
@@ -136,7 +147,7 @@ void define_dlq(CommandLine& line) {
   auto [redrive_command, redriven] = line.add(
       dlq,
       {"redrive",
-       "Resend dead-letter records to their source partitions, in session order",
+       "Resend dead-letter records to the group that failed, in session order",
        {"weir dlq redrive chat.dlq", "weir dlq redrive chat.dlq --reason exhausted --execute"}},
       dlq_redrive);
   redrive_command
@@ -155,13 +166,21 @@ void define_dlq(CommandLine& line) {
                dlq_discard);
   add_dlq_topic(discard_command, discarded);
   discard_command.add_option("--session", discarded.session, "Only this session");
-  discard_command.add_flag("--first-only", discarded.first_only,
-                           "Give up only the record that failed, and run the later ones");
+  CLI::Option* const first_only =
+      discard_command.add_flag("--first-only", discarded.first_only,
+                               "Give up only the record that failed, and run the later ones");
+  discard_command
+      .add_flag("--unquarantined", discarded.unquarantined,
+                "Give up the dead letters outside a quarantine instead")
+      ->excludes(first_only);
   add_execute(discard_command, discarded.execute);
 
   add_dlq_topic(show_command, shown);
   add_dlq_selection(list_command, listed);
   add_dlq_selection(redrive_command, redriven);
+  add_dlq_group(list_command, listed);
+  add_dlq_target(redrive_command, redriven);
+  add_dlq_target(discard_command, discarded);
 }
 
 void add_session_source(CLI::App& command, SessionCommandOptions& options) {

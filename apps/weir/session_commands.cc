@@ -5,6 +5,7 @@
 #include "apps/weir/commands.h"
 
 #include <weir/operators/session_status.h>
+#include <weir/runtime/internal/error_text.h>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -62,7 +63,8 @@ void print_records(Output& out, const Json& records) {
                  text_of(one.at("offset")), text_of(one.at("state")),
                  duration_text(one.at("stateMs").get<std::int64_t>()),
                  duration_text(one.at("ageMs").get<std::int64_t>()), text_of(one.at("failures")),
-                 text_of(one.at("behind")), text_of(one.at("cause"))});
+                 text_of(one.at("behind")),
+                 weir::internal::plain_error_text(text_of(one.at("cause")))});
   }
   columns.print(out);
 }

@@ -10,6 +10,7 @@
 #include "operators/app/worker.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/lanes_settings.h>
 #include <weir/operators/session.h>
 #include <weir/runtime/internal/host_owned.h>
 #include <weir/runtime/internal/host_process.h>
@@ -28,6 +29,12 @@ namespace weir {
 namespace {
 
 using internal::AppCall;
+using OpenTransactions = internal::StagedDrainWatch::OpenTransactions;
+
+Result<std::unique_ptr<DrainWatch>> watch_stages(internal::AppCore& core, OpenTransactions open) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<DrainWatch> watch, internal::StagedDrainWatch::make(core, open));
+  return watch;
+}
 
 // Returns null if the plan has no lanes.
 std::unique_ptr<internal::LanesRuntime> lanes_runtime_of(internal::AppCore& core,
@@ -131,7 +138,7 @@ Status App::Impl::prepare_outputs() const {
     }
     Status prepared;
     try {
-      prepared = node.factory->prepare_output(core_.serdes());
+      prepared = node.factory->prepare_output(core_.serdes(), node.topics.front());
     } catch (const std::exception& thrown) {
       prepared = Error(Errc::kHandlerThrew, thrown.what());
     } catch (...) {
@@ -248,6 +255,10 @@ void App::Impl::run_thread(internal::Runner& runner) {
   while (!runner.is_stopped()) {
     step(runner, timeout);
   }
+  // The stream threads may be waiting for these lanes to stop.
+  for (std::size_t i = 0; i < core_.first_lanes_slot(); ++i) {
+    runners_[i]->wake();
+  }
 }
 
 Status App::Impl::run_once(Duration timeout) {
@@ -349,6 +360,7 @@ void App::Impl::leave() {
 
 App::App(Topology topology, AppOptions options, Backend& backend, Environment environment) {
   options.state_dir = internal::absolute_path(&environment.files, options.state_dir);
+  topology = internal::with_session_settings(std::move(topology), options.session_settings);
   impl_ = std::make_unique<Impl>(std::move(topology), std::move(options), backend,
                                  std::move(environment));
 }
@@ -384,10 +396,18 @@ Status App::stop(Duration deadline) {
   return impl_->stop(deadline);
 }
 
+Duration App::hand_over_max() const {
+  Duration longest = Duration::zero();
+  for (const internal::PlanNode& node : impl_->core().plan().nodes) {
+    if (node.lanes != nullptr) {
+      longest = std::max(longest, session_hand_over_max(node.lanes->options.lanes));
+    }
+  }
+  return longest;
+}
+
 Result<std::unique_ptr<DrainWatch>> App::watch_drain() {
-  WEIR_TRY_ASSIGN(std::unique_ptr<DrainWatch> watch,
-                  internal::StagedDrainWatch::make(impl_->core()));
-  return watch;
+  return watch_stages(impl_->core(), OpenTransactions::kLeaveOut);
 }
 
 Result<std::unique_ptr<DrainWatch>> App::finish_input() {
@@ -405,9 +425,11 @@ Result<std::unique_ptr<DrainWatch>> App::finish_input() {
     }
     return {};
   };
-  const auto drain = [this, check_alone]() -> Result<std::unique_ptr<DrainWatch>> {
+  const auto drain = [&core, check_alone]() -> Result<std::unique_ptr<DrainWatch>> {
     WEIR_TRY(check_alone());
-    return watch_drain();
+    const bool uses_time =
+        std::ranges::any_of(core.order().plan().parts, &internal::OrderPlan::Part::uses_time);
+    return watch_stages(core, uses_time ? OpenTransactions::kAwait : OpenTransactions::kLeaveOut);
   };
   return core.end_of_input().watch(core.plan(), core.first_lanes_slot(),
                                    {.drain = drain,

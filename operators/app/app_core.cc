@@ -10,6 +10,7 @@
 #include "operators/upgrade/input_repartition.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -150,10 +151,20 @@ std::vector<RecordedState> AppCore::states() const {
 
 // ---- threads ---------------------------------------------------------------------------------
 
+// Lanes serve the other sessions while they wait for a long call, and need the tasks around them.
+bool AppCore::tasks_stop() const {
+  if (!stop_.is_requested || stop_.aborts || options_.manual_stepping || slots_.empty()) {
+    return stop_.is_requested;
+  }
+  const auto lanes = std::span(slots_).subspan(first_lanes_slot(), lanes_.size());
+  return std::ranges::all_of(lanes, &Slot::stopped) || now() >= stop_.tasks_at;
+}
+
 AppCore::Directive AppCore::directive(std::size_t worker, std::uint64_t adopted) {
   const MutexLock lock(mutex_);
-  Directive directive{
-      wanted_generation_, stop_ || state_ == AppState::kError, abort_, deadline_, {}};
+  const bool is_lanes = worker >= first_lanes_slot() && worker < watcher_slot();
+  const bool stops = state_ == AppState::kError || (is_lanes ? stop_.is_requested : tasks_stop());
+  Directive directive{wanted_generation_, stops, stop_.aborts, stop_.deadline, {}};
   const Slot& slot = slots_[worker];
   if (adopted != wanted_generation_ && slot.assignment.generation == wanted_generation_) {
     directive.assignment = slot.assignment;
@@ -258,7 +269,7 @@ std::map<TopicPartition, Offset> AppCore::committed_offsets() const {
 }
 
 void AppCore::fail(Error error) {
-  const std::string text = error.to_string();
+  const std::string text = plain_error_text(error);
   {
     const MutexLock lock(mutex_);
     if (!error_.ok() || state_ == AppState::kNotRunning) {
@@ -291,10 +302,12 @@ void AppCore::set_state(AppState state) {
 }
 
 void AppCore::request_stop(bool abort, MonotonicTime deadline) {
+  constexpr Duration kTasksStopTime = std::chrono::seconds(30);
   const MutexLock lock(mutex_);
-  deadline_ = deadline;
-  stop_ = true;
-  abort_ = abort_ || abort;
+  stop_ = {.is_requested = true,
+           .aborts = stop_.aborts || abort,
+           .deadline = deadline,
+           .tasks_at = deadline - std::min<Duration>((deadline - now()) / 2, kTasksStopTime)};
   changed_.notify_all();
 }
 
@@ -324,7 +337,7 @@ bool AppCore::wait_stopped(Duration timeout) {
 
 void AppCore::wait_for_news(Duration timeout) {
   const MutexLock lock(mutex_);
-  if (!stop_ && state_ != AppState::kError && timeout > Duration(0)) {
+  if (!tasks_stop() && state_ != AppState::kError && timeout > Duration(0)) {
     changed_.wait_for(mutex_, timeout);
   }
 }
@@ -381,7 +394,7 @@ void AppCore::supervise() {
   bool is_rebalance = false;
   {
     const MutexLock lock(mutex_);
-    if (supervising_ || stop_ ||
+    if (supervising_ || stop_.is_requested ||
         (state_ != AppState::kRebalancing && state_ != AppState::kRunning)) {
       return;
     }

@@ -195,6 +195,13 @@ class AppCore {
     bool stopped = false;
   };
 
+  struct Stop {
+    bool is_requested = false;
+    bool aborts = false;
+    MonotonicTime deadline = MonotonicTime::max();
+    MonotonicTime tasks_at = {};  // when tasks stop although lanes are still running
+  };
+
   Result<std::unique_ptr<StoreLifecycle>> open_store(const StorePool::Id& id);
   Status load_states();
   Status check_times();
@@ -216,6 +223,7 @@ class AppCore {
   bool settle_state() WEIR_REQUIRES(mutex_);
   void log_state(bool changed) const;
   bool all_released() const WEIR_REQUIRES(mutex_);
+  bool tasks_stop() const WEIR_REQUIRES(mutex_);
 
   const Topology topology_;
   AppOptions options_;  // constant after open()
@@ -260,9 +268,7 @@ class AppCore {
   AppState state_ WEIR_GUARDED_BY(mutex_) = AppState::kCreated;
   Summary summary_ WEIR_GUARDED_BY(mutex_);
   Status error_ WEIR_GUARDED_BY(mutex_);
-  bool stop_ WEIR_GUARDED_BY(mutex_) = false;
-  bool abort_ WEIR_GUARDED_BY(mutex_) = false;
-  MonotonicTime deadline_ WEIR_GUARDED_BY(mutex_) = MonotonicTime::max();
+  Stop stop_ WEIR_GUARDED_BY(mutex_);
   Status stop_outcome_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t wanted_generation_ WEIR_GUARDED_BY(mutex_) = 1;
   std::uint64_t assigned_generation_ WEIR_GUARDED_BY(mutex_) = 0;

@@ -1,5 +1,7 @@
 #include <weir/operators/app.h>
+#include <weir/runtime/session_settings.h>
 
+#include <algorithm>
 #include <array>
 
 namespace weir {
@@ -215,6 +217,28 @@ bool is_serde_setting(std::string_view name) {
          name == "value.schema.id.serializer" || name.starts_with("weir.schema.");
 }
 
+// Moves the settings of lanes to `taken`, and removes unknown names, for which it suggests a
+// setting of either kind.
+void take_session_settings(std::map<std::string, std::string>& given,
+                           std::map<std::string, std::string>& taken,
+                           std::vector<std::string>& problems) {
+  const std::vector<SettingDescription> of_sessions = describe_session_options();
+  std::vector<std::string_view> known(kProperties.size());
+  std::ranges::transform(kProperties, known.begin(), &Property<AppOptions>::name);
+  for (const SettingDescription& setting : of_sessions) {
+    known.emplace_back(setting.name);
+    taken.insert(given.extract(setting.name));
+  }
+  std::ranges::copy(internal::unknown_key_problems(given, known), std::back_inserter(problems));
+  std::erase_if(given, [&](const auto& one) { return std::ranges::count(known, one.first) == 0; });
+  for (const auto& setting : taken) {
+    SessionOptions unused;
+    if (const Status applied = apply_session_settings({setting}, unused); !applied.ok()) {
+      problems.push_back(applied.error().message());
+    }
+  }
+}
+
 }  // namespace
 
 std::span<const Property<AppOptions>> app_properties() {
@@ -237,6 +261,7 @@ Result<AppOptions> AppOptions::parse(const std::map<std::string, std::string>& g
       problems.push_back(flag.error().message());
     }
   }
+  take_session_settings(own, defaults.session_settings, problems);
   return parse_settings<AppOptions>("application", kProperties, own, std::move(defaults),
                                     std::move(problems));
 }

@@ -6,6 +6,7 @@
 #include <weir/operators/app_snapshot.h>
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
+#include <weir/runtime/internal/error_text.h>
 
 namespace weir {
 namespace {
@@ -28,7 +29,7 @@ std::vector<std::string> with_stalls(const App& app, std::vector<std::string> pr
 
 std::vector<std::string> problems_of(const App& app) {
   if (const Status error = app.error(); !error.ok()) {
-    return {"the application has ended: " + error.error().to_string()};
+    return {"the application has ended: " + internal::plain_error_text(error.error())};
   }
   switch (app.state()) {
     case AppState::kRunning:

@@ -1,6 +1,9 @@
+#include "operators/commit/lane_map_topic.h"
+#include "operators/commit/redrive_topic.h"
 #include "operators/commit/state_directory.h"
 #include "operators/plan/recorded_plan.h"
 #include "operators/upgrade/downgrade.h"
+#include "operators/upgrade/plan_comparison.h"
 #include "operators/upgrade/plan_registry.h"
 #include "operators/upgrade/state_migrator.h"
 
@@ -43,6 +46,19 @@ Error no_application(FileSystem& files, const ApplicationFolder& folder) {
                                        folder.application_id, folder.state_dir, there)};
 }
 
+void add_redrive_topics(const internal::RecordedPlan& recorded, std::set<std::string>& auxiliary) {
+  for (const auto& [source, groups] : internal::groups_by_topic(recorded)) {
+    for (const std::string& group : groups) {
+      const std::string redrives = internal::redrive_topic_of(group, source);
+      for (const std::string& topic : {redrives, internal::lane_map_topic_of(group, redrives)}) {
+        if (internal::is_valid_redrive_topic(topic)) {
+          auxiliary.insert(topic);
+        }
+      }
+    }
+  }
+}
+
 ApplicationPlan public_plan(internal::RecordedPlan recorded) {
   ApplicationPlan plan;
   std::set<std::string> auxiliary = internal::optional_topics(recorded);
@@ -55,8 +71,10 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
       }
     }
   }
+  add_redrive_topics(recorded, auxiliary);
   plan.auxiliary_topics.assign(auxiliary.begin(), auxiliary.end());
   plan.is_ordered = recorded.is_ordered;
+  plan.input_uses = std::move(recorded.inputs);
   for (const auto& repartition : recorded.repartitions) {
     if (recorded.is_ordered && repartition.is_ordered) {
       plan.ordered_topics.push_back(repartition.topic);

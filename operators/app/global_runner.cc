@@ -2,6 +2,7 @@
 
 #include "operators/app/drop_metrics.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -99,7 +100,7 @@ void GlobalRunner::checkpoint() {
   for (const std::unique_ptr<GlobalReplica>& replica : replicas_) {
     if (const Status saved = replica->checkpoint(); !saved.ok()) {
       WEIR_WARN("checkpoint failed store={} error=\"{}\"", replica->store().options().name,
-                saved.error().to_string());
+                plain_error_text(saved.error()));
     }
   }
   checkpointed_at_ = core_.now();

@@ -61,6 +61,18 @@ bool follows_input(const Plan& plan, NodeId id) {
   return !plan.nodes[id].is_internal;
 }
 
+// A reader follows the time of the records that never reach it, too. In unsorted input, those can
+// make others late. A tombstone advances no time that comes from the payload.
+bool receives_all_times(const Plan& plan, const RepartitionTopic& topic, const PlanNode& sink) {
+  const PlanNode& filter = plan.nodes[sink.parents.front()];
+  if (topic.has_optional_field || filter.parents.empty()) {
+    return false;
+  }
+  const PlanNode& selector = plan.nodes[filter.parents.front()];
+  return selector.name.starts_with("KSTREAM-KEY-SELECT-") &&
+         plan.nodes[selector.parents.front()].factory->timestamp_extractor();
+}
+
 void make_operator(PlanNode& node, FactoryPtr factory) {
   node.kind = NodeKind::kProcessor;
   node.topics.clear();
@@ -69,14 +81,15 @@ void make_operator(PlanNode& node, FactoryPtr factory) {
 }
 
 // Joins the topic's sink to its source. Returns false if it cannot.
-bool hand_over(Plan& plan, const RepartitionTopic& topic) {
+bool hand_over(Plan& plan, const RepartitionTopic& topic, bool is_sorted) {
   const std::vector<NodeId> ends = ends_of(plan, topic.name);
   if (topic.handover == nullptr || ends.size() != 2) {
     return false;
   }
   PlanNode& sink = plan.nodes[ends.front()];
   PlanNode& source = plan.nodes[ends.back()];
-  if (!follows_input(plan, ends.front()) || source.factory->timestamp_extractor()) {
+  if (!follows_input(plan, ends.front()) || source.factory->timestamp_extractor() ||
+      !(is_sorted || receives_all_times(plan, topic, sink))) {
     return false;
   }
   make_operator(sink, topic.handover);
@@ -89,7 +102,8 @@ bool hand_over(Plan& plan, const RepartitionTopic& topic) {
 
 }  // namespace
 
-std::optional<Topology> with_handovers(const Topology& topology, const std::string& input) {
+std::optional<Topology> with_handovers(const Topology& topology, const std::string& input,
+                                       bool is_sorted) {
   const Plan& given = topology.plan();
   const auto has_count = [](const RepartitionTopic& topic) { return topic.partitions != 0; };
   if (!reads_only(given, input) || std::ranges::any_of(given.nodes, depends_on_task) ||
@@ -99,7 +113,7 @@ std::optional<Topology> with_handovers(const Topology& topology, const std::stri
   auto plan = std::make_shared<Plan>(given);
   plan->repartition_topics.clear();
   for (const RepartitionTopic& topic : given.repartition_topics) {
-    if (!hand_over(*plan, topic)) {
+    if (!hand_over(*plan, topic, is_sorted)) {
       plan->repartition_topics.push_back(topic);
     }
   }

@@ -1,6 +1,7 @@
 #include "operators/app/internal_topic_manager.h"
 
 #include "operators/app/input_families.h"
+#include "operators/app/input_uses.h"
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/session/session_partition.h"
@@ -29,6 +30,7 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
   RecordedPlan record;
   record.application_id = id;
   record.outputs = output_types(plan);
+  record.inputs = input_uses(plan);
   for (std::uint32_t i = 0; i < plan.sub_topologies.size(); ++i) {
     const SubTopology& part = plan.sub_topologies[i];
     record.sub_topologies.push_back(
@@ -48,6 +50,9 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
                              std::string(store.value.serde),
                              internal_topic_name(id, changelog_name(store.name)), store.layout.key,
                              store.layout.value, store.schema});
+    if (store.columns != nullptr) {
+      record.stores.back().column_members = store.columns->members;
+    }
   }
   for (const RepartitionTopic& topic : plan.repartition_topics) {
     record.repartitions.push_back(
@@ -143,6 +148,30 @@ void warn_of_deleted_changelogs(Admin& admin, const RecordedPlan& next, const Kn
           "a changelog was deleted, so its store starts empty where this instance has no "
           "checkpoint; run `weir app reset` to compute it again application={} store={} topic={}",
           next.application_id, store.name, store.changelog_topic);
+    }
+  }
+}
+
+void warn_of_shared_outputs(const Plan& plan, const std::string& id, const PlanRegistry& registry) {
+  const OutputTypes outputs = output_types(plan);
+  for (const std::string& other : registry.application_ids()) {
+    const Result<std::optional<RecordedPlan>> theirs = registry.plan(other);
+    if (other == id || !theirs.ok()) {
+      continue;
+    }
+    const RecordedPlan recorded = theirs->value_or(RecordedPlan());
+    std::set<std::string> written;
+    for (const RecordedPlan::SubTopology& part : recorded.sub_topologies) {
+      written.insert(part.sink_topics.begin(), part.sink_topics.end());
+    }
+    for (const std::string& topic : written) {
+      if (outputs.contains(topic)) {
+        WEIR_WARN(
+            "application {0} also writes to topic {1}, so its readers get the results of both; to "
+            "keep them apart, give this application another output, as with --topic {1}=OTHER "
+            "application={2}",
+            other, topic, id);
+      }
     }
   }
 }
@@ -297,6 +326,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   WEIR_TRY(migrator_.load());
   std::unique_ptr<MigrationLock> lock;
   if (std::exchange(is_starting_, false)) {
+    warn_of_shared_outputs(plan_, options_.application_id, migrator_.registry());
     WEIR_TRY_ASSIGN(lock, migrator_.lock_for_split());
   }
   WEIR_TRY_ASSIGN(KnownTopics known, list_topics());

@@ -24,8 +24,14 @@ constexpr Duration kAssignmentWait = std::chrono::seconds(30);
 
 // Lanes count crashes only on request, because kills from outside count too and can dead-letter a
 // healthy record.
-bool has_own_crash_limit(const SessionOptions& options) {
-  return options.crashes_max != 0 && options.crashes_max != SessionOptions().crashes_max;
+bool has_own_crash_limit(const SessionOptions& options, const AppOptions& app) {
+  return options.crashes_max != 0 && (options.crashes_max != SessionOptions().crashes_max ||
+                                      app.session_settings.contains("session.crashes.max"));
+}
+
+AppOptions with_lanes_interval(AppOptions app, const SessionOptions& lanes) {
+  app.commit_interval_ms = lanes.commit_interval / std::chrono::milliseconds(1);
+  return app;
 }
 
 bool accepts_split(const AppOptions& app, const PlanNode& lanes,
@@ -122,7 +128,7 @@ Status LanesRunner::open() {
   const std::string group = options.group;
   const std::string folder =
       StateDirectory::path_of(core_.options().state_dir, core_.options().application_id);
-  if (options.state_dir.empty() && has_own_crash_limit(options.lanes)) {
+  if (options.state_dir.empty() && has_own_crash_limit(options.lanes, core_.options())) {
     options.state_dir = folder;
     options.files = &core_.environment().files;
   }
@@ -139,10 +145,13 @@ Status LanesRunner::open() {
                          .accepts_split = accepts_split(core_.options(), lanes, options),
                          .status_dir = options.state_dir.empty() ? join_path(folder, group) : "",
                          .files = &core_.environment().files,
-                         .allows_early_commits = lanes_commit_early(core_.options()),
+                         .allows_early_commits = lanes_commit_early(
+                             with_lanes_interval(core_.options(), options.lanes)),
                          .families = families_,
                          .metrics = &core_.metrics_registry(),
-                         .before_commit = core_.environment().before_commit};
+                         .before_commit = core_.environment().before_commit,
+                         .while_draining = [this] { return order_->step(); },
+                         .logs_dead_letters = core_.environment().logs_dead_letters};
   SessionHandlers handlers = lanes_handlers(lanes, dropped_);
   if (handlers.blocking) {
     handlers.blocking = [this, handle = std::move(handlers.blocking)](const SessionRecord& record,

@@ -3,6 +3,11 @@
 #include "operators/commit/guarantee.h"
 #include "operators/query/store_registry.h"
 
+#include <weir/runtime/internal/error_text.h>
+#include <weir/runtime/logger.h>
+
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -12,12 +17,19 @@ namespace weir::internal {
 namespace {
 
 // Only what may end the program changes: dead letters keep the code of their cause.
-Outcome as_of_the_handler(Outcome outcome, OnExhausted on_exhausted) {
+Outcome as_of_the_handler(Outcome outcome, OnExhausted on_exhausted,
+                          const SessionRecord* record = nullptr) {
   const bool may_stop =
       outcome.kind == Outcome::Kind::kStop ||
       (outcome.kind == Outcome::Kind::kRetry && on_exhausted == OnExhausted::kStop);
   if (may_stop && !outcome.cause.ok() && outcome.cause.error().code() != Errc::kHandlerThrew) {
-    outcome.cause = Error(Errc::kHandlerThrew, outcome.cause.error().to_string());
+    outcome.cause = Error(Errc::kHandlerThrew, plain_error_text(outcome.cause.error()));
+  }
+  if (may_stop && !outcome.cause.ok() && record != nullptr) {
+    outcome.cause =
+        Error(Errc::kHandlerThrew,
+              fmt::format("{} (the record at {} offset {})", outcome.cause.error().message(),
+                          record->partition.to_string(), record->record.offset.value()));
   }
   return outcome;
 }
@@ -34,23 +46,46 @@ void set_serde_options(const Plan& plan, const SubTopology& sub_topology, const 
   }
 }
 
-bool drop_if_null(const LanesStage& stage, const RecordView& record,
+void set_batch_options(const LanesStage& stage, SessionOptions& options) {
+  constexpr std::uint32_t kDefaultBatchRecords = 100;
+  if (!stage.takes_batches) {
+    options.batch_records_max = 1;
+    options.batch_wait = Duration::zero();
+  } else if (options.batch_records_max == 0) {
+    options.batch_records_max = kDefaultBatchRecords;
+  }
+}
+
+bool drop_if_null(const LanesStage& stage, const SessionRecord& attempt,
                   std::atomic<std::uint64_t>& dropped) {
+  const RecordView& record = attempt.record;
   const bool is_dropped = (record.key.is_null() && !stage.accepts_null_key) ||
                           (record.value.is_null() && !stage.accepts_null_value);
   if (is_dropped) {
-    dropped.fetch_add(1, std::memory_order_relaxed);
+    if (dropped.fetch_add(1, std::memory_order_relaxed) == 0 && record.key.is_null() &&
+        !stage.accepts_null_key) {
+      WEIR_WARN(
+          "lanes drop records without a key, such as offset {} of {}; give them keys, or make the "
+          "key type a std::optional",
+          record.offset.value(), attempt.partition.to_string());
+    }
   }
   return is_dropped;
 }
 
+SessionRecord as_replayed(SessionRecord record) {
+  record.is_replay = true;
+  return record;
+}
+
 SessionTask run_lane_coroutine(const LanesStage& stage, const SessionRecord& record,
                                AsyncSessionContext& session, std::atomic<std::uint64_t>& dropped) {
-  if (drop_if_null(stage, record.record, dropped)) {
+  if (drop_if_null(stage, record, dropped)) {
     co_return Outcome::ok();
   }
-  Outcome outcome = co_await stage.async_handler(record, session);
-  co_return as_of_the_handler(std::move(outcome), stage.options.lanes.retry.on_exhausted);
+  const SessionRecord given = stage.is_replay ? as_replayed(record) : record;
+  Outcome outcome = co_await stage.async_handler(given, session);
+  co_return as_of_the_handler(std::move(outcome), stage.options.lanes.retry.on_exhausted, &record);
 }
 
 }  // namespace
@@ -78,7 +113,9 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   options.isolation_level = is_committed ? "read_committed" : "read_uncommitted";
   options.has_state = !lanes.lanes->state_serde.empty();
   options.lanes.has_threads = !app.manual_stepping;
-  options.lanes.commit_interval = std::chrono::milliseconds(app.commit_interval_ms);
+  if (!app.session_settings.contains("session.commit.interval.ms")) {
+    options.lanes.commit_interval = std::chrono::milliseconds(app.commit_interval_ms);
+  }
   options.internal_durability = app.internal_durability;
   options.replication_factor = static_cast<std::int32_t>(app.replication_factor);
   options.transaction_timeout = std::chrono::milliseconds(app.transaction_timeout_ms);
@@ -97,6 +134,7 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   if (options.dead_letter_topic.empty()) {
     options.dead_letter_topic = app.dead_letter_topic;
   }
+  set_batch_options(*lanes.lanes, options.lanes);
   set_serde_options(plan, sub_topology, app, options);
   options.classify = [classify = options.classify ? options.classify : retry_thrown,
                       on_exhausted =
@@ -115,10 +153,12 @@ SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>
   }
   return {.blocking = [stage = lanes.lanes, &dropped](const SessionRecord& record,
                                                       SessionContext& session) {
-    return drop_if_null(*stage, record.record, dropped)
-               ? Outcome::ok()
-               : as_of_the_handler(stage->handler(record, session),
-                                   stage->options.lanes.retry.on_exhausted);
+    if (drop_if_null(*stage, record, dropped)) {
+      return Outcome::ok();
+    }
+    return as_of_the_handler(stage->is_replay ? stage->handler(as_replayed(record), session)
+                                              : stage->handler(record, session),
+                             stage->options.lanes.retry.on_exhausted, &record);
   }};
 }
 

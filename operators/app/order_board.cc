@@ -1,7 +1,6 @@
 #include "operators/app/order_board.h"
 
 #include "operators/app/app_core.h"
-#include "operators/commit/guarantee.h"
 #include "operators/task/time_plan.h"
 
 #include <weir/operators/lanes.h>
@@ -61,10 +60,11 @@ void OrderBoard::set_tasks(std::span<const TaskSpec> tasks) {
   inputs_ = std::move(inputs);
 }
 
-// A transaction in an ordered topic is the application's own, and is waited for.
+// The records behind an open transaction are stored, so time waits for them unless their topic is
+// read in order of arrival.
 bool OrderBoard::is_stable_only(const std::string& topic_on_log) const {
   const auto found = is_ordered_.find(topic_on_log);
-  return found == is_ordered_.end() ? reads_committed(options_) : !found->second;
+  return found != is_ordered_.end() && !found->second;
 }
 
 OrderStage OrderBoard::only_ordered(OrderStage stage) const {

@@ -1,3 +1,4 @@
+#include "operators/app/output_windows.h"
 #include "operators/commit/log_scan.h"
 #include "operators/commit/schema_archive.h"
 #include "operators/plan/plan.h"
@@ -5,20 +6,13 @@
 #include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/output_types.h>
-#include <weir/operators/internal/window_node.h>
 #include <weir/operators/topology.h>
 
 #include <algorithm>
-#include <array>
-#include <set>
 #include <vector>
 
 namespace weir::internal {
 namespace {
-
-bool has_time_windows(const PlanNode& node) {
-  return node.layout.key.starts_with("windowed<");
-}
 
 OutputType::Windows recorded_windows(const WindowShape& shape) {
   if (shape.calendar.has_value()) {
@@ -29,46 +23,10 @@ OutputType::Windows recorded_windows(const WindowShape& shape) {
   return {.size_ms = has_size ? shape.size_ms : 0};
 }
 
-// The parents of a node, and the sinks of the topics that it reads.
-std::vector<NodeId> nodes_that_feed(const Plan& plan, const PlanNode& node) {
-  std::vector<NodeId> feeders = node.parents;
-  for (NodeId id = 0; node.kind == NodeKind::kSource && id < plan.nodes.size(); ++id) {
-    const PlanNode& other = plan.nodes[id];
-    if (other.kind == NodeKind::kSink && !other.topics.empty() &&
-        std::ranges::count(node.topics, other.topics.front()) > 0) {
-      feeders.push_back(id);
-    }
-  }
-  return feeders;
-}
-
-// It can give a record any window, as the last step of top_per_window() does.
-bool may_change_keys(const PlanNode& node) {
-  const auto is_named = [&](std::string_view prefix) { return node.name.starts_with(prefix); };
-  return node.is_keyed_function || node.order_use == OrderUse::kProcessor ||
-         std::ranges::any_of(std::array{"KSTREAM-MAP-", "KSTREAM-FLATMAP-", "KSTREAM-KEY-SELECT-"},
-                             is_named);
-}
-
 OutputType::Windows windows_before(const Plan& plan, const PlanNode& sink) {
   std::vector<OutputType::Windows> found;
-  std::set<NodeId> seen;
-  for (std::vector<NodeId> pending = sink.parents; !pending.empty();) {
-    const NodeId id = pending.back();
-    pending.pop_back();
-    if (!seen.insert(id).second) {
-      continue;
-    }
-    const PlanNode& node = plan.nodes[id];
-    if (const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get())) {
-      found.push_back(recorded_windows(*windows->options().shape));
-      continue;
-    }
-    const std::vector<NodeId> feeders = nodes_that_feed(plan, node);
-    if (may_change_keys(node) || (feeders.empty() && has_time_windows(node))) {
-      return {};  // a function or another program has chosen them
-    }
-    pending.insert(pending.end(), feeders.begin(), feeders.end());
+  for (const WindowShapePtr& shape : output_windows(plan, sink)) {
+    found.push_back(recorded_windows(*shape));
   }
   const bool agree =
       !found.empty() && std::ranges::count(found, found.front()) == std::ssize(found);

@@ -1,8 +1,5 @@
-#include "operators/plan/plan.h"
-
 #include <weir/operators/app.h>
 #include <weir/operators/internal/checkpoint_executor.h>
-#include <weir/operators/lanes.h>
 #include <weir/operators/session.h>
 #include <weir/runtime/logger.h>
 
@@ -56,16 +53,6 @@ Status close_or_log(SessionProcessor& processor, Duration deadline) {
   return status;
 }
 
-Duration stop_deadline_of(const Topology& topology) {
-  Duration deadline = kStopDeadlineMin;
-  for (const internal::PlanNode& node : topology.plan().nodes) {
-    if (node.lanes != nullptr) {
-      deadline = std::max(deadline, session_hand_over_max(node.lanes->options.lanes));
-    }
-  }
-  return deadline;
-}
-
 }  // namespace
 
 Status run_until_signal(SessionProcessor& processor) {
@@ -94,7 +81,6 @@ Status run_until_signal(Topology topology, AppOptions options, Backend& backend,
                         const AppCompanion& start_companion) {
   std::binary_semaphore stopping(0);
   const auto signals = release_at_signal(stopping, [] {});
-  const Duration stop_deadline = stop_deadline_of(topology);
   const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(options);
   App app(std::move(topology), std::move(options), backend,
           {system_clock(), posix_file_system(), *executor});
@@ -107,6 +93,7 @@ Status run_until_signal(Topology topology, AppOptions options, Backend& backend,
   while (companion.ok() && !stopping.try_acquire_for(kLookInterval) && !has_ended(app.state())) {
   }
   Status failed = companion.ok() ? app.error() : companion.status();
+  const Duration stop_deadline = std::max(kStopDeadlineMin, app.hand_over_max());
   const MonotonicTime deadline = system_clock().monotonic() + stop_deadline;
   Status stopped = app.stop(stop_deadline);
   if (!stopped.ok() && system_clock().monotonic() >= deadline) {

@@ -69,11 +69,21 @@ Status TaskManager::create(const TaskSpec& spec, Committer& sink, bool omits_val
       .serdes = &core_.serdes(),
       .outages = &core_.serde_outages(),
       .repartition_values = omits_values ? RepartitionValues::kOmitted : RepartitionValues::kAsRead,
-      .place = {.partition = spec.id.partition, .keys = &core_.key_samples()},
+      .place = {.partition = spec.id.partition,
+                .keys = &core_.key_samples(),
+                .group = options.application_id},
       .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
       .warnings = &core_.task_warnings(),
       .allows_pauses = core_.allows_pauses(),
       .fatal_letters = fatal_letters_.get()};
+  if (core_.environment().keeps_state) {
+    parts.cache_pacer = [this, interval = std::chrono::milliseconds(parts.commit_interval_ms)](
+                            const std::string& store) -> CachePacer& {
+      const std::chrono::milliseconds timeout(core_.options().transaction_timeout_ms);
+      return cache_pacers_.try_emplace(store, core_.environment().clock, interval, timeout)
+          .first->second;
+    };
+  }
   Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
   for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
     WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));
@@ -94,7 +104,7 @@ Status TaskManager::create(const TaskSpec& spec, Committer& sink, bool omits_val
 
 Status TaskManager::create(std::span<const TaskSpec* const> specs, Committer& sink) {
   const AppOptions& options = core_.options();
-  if (fatal_letters_ == nullptr && !options.dead_letter_topic.empty() && sink.is_atomic() &&
+  if (fatal_letters_ == nullptr && !options.dead_letter_topic.empty() &&
       !is_exactly_once(options)) {
     WEIR_TRY_ASSIGN(auto plain, core_.backend().make_sink({.client_id = options.application_id}));
     fatal_letters_ = std::make_unique<Committer>(std::move(plain));
@@ -256,9 +266,10 @@ bool TaskManager::wants_commit() const {
   return std::ranges::any_of(tasks_, &Task::wants_commit);
 }
 
-// Every task gets at least one slice. When the pacer limits the records of a commit or a store is
-// full, the next call continues with the next task.
+// Every task gets at least one slice. When the pacer limits the records of a commit, a store is
+// full or the turns are slow, the next call continues with the next task.
 Status TaskManager::process(CommitPacer& pacer) {
+  const MonotonicTime round_end = core_.now() + std::chrono::seconds(1);
   for (std::size_t turn = 0; turn < tasks_.size() && pacer.room() > 0; ++turn) {
     Task& task = *tasks_[next_task_];
     SliceSize& slice = running_[next_task_].slice;
@@ -284,7 +295,8 @@ Status TaskManager::process(CommitPacer& pacer) {
       }
     }
     sampler_.end_turn(task, now - (has_punctuator ? entered : began));
-    if (std::ranges::any_of(task.stores(), &state::KeyValueStore::needs_early_commit)) {
+    if (now >= round_end ||
+        std::ranges::any_of(task.stores(), &state::KeyValueStore::needs_early_commit)) {
       break;
     }
   }

@@ -6,8 +6,10 @@
 #include "operators/commit/committer.h"
 #include "operators/commit/restorer.h"
 #include "operators/query/store_registry.h"
+#include "operators/task/cache_pacer.h"
 #include "operators/task/task.h"
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -83,7 +85,8 @@ class TaskManager {
   StoreRegistry& registry_;
   TaskSampler& sampler_;
   CacheBudget cache_budget_;
-  std::unique_ptr<Committer> fatal_letters_;  // see TaskParts; null if it is not needed
+  std::map<std::string, CachePacer> cache_pacers_;  // by store
+  std::unique_ptr<Committer> fatal_letters_;        // see TaskParts; null if it is not needed
   std::vector<Owned> running_;
   std::vector<Owned> restoring_;
   std::vector<Task*> tasks_;             // of running_

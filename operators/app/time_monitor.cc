@@ -157,7 +157,8 @@ void TimeMonitor::warn(const std::function<TopicPartition(const TopicPartition&)
   const Result<GroupView> view = peers_.describe(application_id_);
   for (const TaskTime& task : stalled) {
     WEIR_WARN(
-        "task {} waits for {}; check that its reader and its writers are running application={} "
+        "task {} waits for {}; check that its reader and its writers are running, and that none "
+        "has left a transaction open application={} "
         "unread_offsets={} event_time={} waiting_ms={} owner={}",
         task.task, task.wait->partition.to_string(), application_id_, task.wait->unread_offsets,
         event_time_text(task.wait->time), *task.waiting_ms,

@@ -13,7 +13,15 @@ namespace {
 
 void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics) {
   const bool is_sink = node.kind == NodeKind::kSink;
-  topics.chooses_topics = topics.chooses_topics || (is_sink && node.topics.empty());
+  if (is_sink && node.topics.empty()) {
+    const UserTopic chosen{.key_layout = node.layout.key,
+                           .value_layout = node.layout.value,
+                           .context_serdes = node.context_serdes};
+    const UserTopic known = topics.chosen_outputs.value_or(chosen);
+    const bool agree =
+        known.key_layout == chosen.key_layout && known.value_layout == chosen.value_layout;
+    topics.chosen_outputs = agree ? chosen : UserTopic();
+  }
   for (const std::string& name : node.topics) {
     if (plan.is_repartition_topic(name)) {
       continue;
@@ -30,7 +38,9 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
                                 [&](NodeId id) { return plan.nodes[id].stores_input_bytes; }),
         .has_payload_time = time && !node.loads_first,
         .probe = node.probe,
-        .has_own_time_function = time && !time.is_member};
+        .has_own_time_function = time && !time.is_member,
+        .is_untimed = node.loads_first,
+        .context_serdes = node.context_serdes};
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
     known.is_table = known.is_table && topic.is_table;
@@ -79,12 +89,18 @@ UserTopics user_topics(const Topology& topology) {
       topics.time_zone = windows->options().shape->calendar->zone_name();
     }
   }
+  topics.has_indirect_lanes =
+      std::ranges::any_of(plan.sub_topologies, [&](const SubTopology& part) {
+        return part.lanes.has_value() && (plan.is_repartition_topic(part.source_topics.front()) ||
+                                          topics.outputs.contains(part.source_topics.front()));
+      });
   for (const PlanGlobalTable& table : plan.global_tables) {
     topics.inputs.emplace(table.topic, UserTopic{.key_layout = table.store.layout.key,
                                                  .value_layout = table.store.layout.value,
                                                  .is_global = true,
                                                  .needs_keys = true,
-                                                 .probe = global_table_probe(table.value)});
+                                                 .probe = global_table_probe(table.value),
+                                                 .is_untimed = true});
   }
   return topics;
 }

@@ -53,6 +53,11 @@ Committer::Options committer_options(const Plan& plan, const AppOptions& options
   for (const RepartitionTopic& topic : plan.repartition_topics) {
     internal.insert(internal_topic_name(id, topic.name));
   }
+  // Otherwise a crash could leave the dead letter of a record that then succeeds, and a redrive
+  // would change the state twice.
+  if (!internal.empty() && !options.dead_letter_topic.empty()) {
+    internal.insert(options.dead_letter_topic);
+  }
   // Before version 2.10, librdkafka loses its partitions if a plain commit meets a rebalance.
   if (internal.empty() && !is_shared_log) {
     result.producer.transactional_id.clear();

@@ -3,6 +3,7 @@
 #include "operators/commit/log_scan.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>
 
@@ -161,7 +162,7 @@ Status StoreLifecycle::maybe_checkpoint() {
       return polled;
     }
     WEIR_WARN("checkpoint failed store={} partition={} error=\"{}\"", name(),
-              changelog().partition.value(), polled.error().to_string());
+              changelog().partition.value(), plain_error_text(polled.error()));
   }
   const MonotonicTime now = clock_.monotonic();
   const bool is_due = now - last_checkpoint_ >= options_.checkpoint_interval ||

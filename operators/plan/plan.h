@@ -7,12 +7,15 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace weir::internal {
+
+struct ColumnSummary;
 
 enum class NodeKind { kSource, kProcessor, kSink, kLanes };
 
@@ -28,6 +31,7 @@ struct PlanStore {
   bool is_buffer = false;
   // Its keys are pairs whose first element is the key of an input record.
   bool has_paired_keys = false;
+  std::shared_ptr<const ColumnSummary> columns = {};  // null unless it has the rows of Columns
 };
 
 // One node of the logical plan. Topics are named as in describe(): internal ones without the
@@ -45,9 +49,10 @@ struct PlanNode {
   TypeInfo key;  // of a source or sink of a user's topic
   TypeInfo value;
   RecordLayout layout = {};
-  FactoryPtr factory;  // never null
-  RecordProbe probe;   // of a source of a user's topic
-  LanesPtr lanes;      // kLanes
+  ContextSerdes context_serdes = {};  // of a sink to users' topics
+  FactoryPtr factory;                 // never null
+  RecordProbe probe;                  // of a source of a user's topic
+  LanesPtr lanes;                     // kLanes
   OrderUse order_use = OrderUse::kIfStateful;
   bool has_context_keys = false;     // kSource: see SourceDeclaration
   bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source
@@ -85,6 +90,7 @@ struct RepartitionTopic {
   RecordLayout layout = {};
   bool accepts_any_time = false;  // the changelogs of its reader set the limit instead
   FactoryPtr handover = {};       // see RepartitionFactories
+  bool has_optional_field = true;
 };
 
 // Nodes that run in one task; those of lanes in a session processor: a source, the lanes
@@ -120,6 +126,8 @@ struct Plan {
   std::vector<SubTopology> sub_topologies;
   std::vector<StateUpgrade> upgrades;
   std::vector<PlanGlobalTable> global_tables;
+  // By the name in the program, which factories still have. The members above have the new names.
+  std::map<std::string, std::string, std::less<>> renamed_topics;
 
   // `stores` and those of the global tables.
   std::vector<PlanStore> all_stores() const;

@@ -139,16 +139,20 @@ NodeId PlanBuilder::add_sink(std::string_view topic, NodeId parent, FactoryPtr f
   sink.key = types.key;
   sink.value = types.value;
   sink.layout = std::move(types.layout);
+  sink.context_serdes = types.context_serdes;
   sink.writes_table =
       plan_->nodes[parent].forwards_changes && !plan_->nodes[parent].changes_are_events;
   return id;
 }
 
-NodeId PlanBuilder::add_dynamic_sink(std::string chooser, NodeId parent, FactoryPtr factory) {
+NodeId PlanBuilder::add_dynamic_sink(std::string chooser, NodeId parent, FactoryPtr factory,
+                                     TopicTypes types) {
   WEIR_ASSERT(!built_);
   const NodeId id = add_node({parent}, next_name("KSTREAM-SINK-"), std::move(factory));
   plan_->nodes[id].kind = NodeKind::kSink;
   plan_->nodes[id].chooser = std::move(chooser);
+  plan_->nodes[id].layout = std::move(types.layout);
+  plan_->nodes[id].context_serdes = types.context_serdes;
   return id;
 }
 
@@ -219,6 +223,7 @@ NodeId PlanBuilder::add_repartition_nodes(std::string_view name, bool generated,
   }
   declare_repartition(topic, generated, partitions, factories.layout);
   plan_->repartition_topics.back().handover = factories.handover;
+  plan_->repartition_topics.back().has_optional_field = factories.has_optional_field;
   const NodeId filter =
       add_node({parent}, std::move(filter_name), std::make_shared<const PassFactory>());
   add_internal_sink(std::move(sink_name), topic, filter, factories);

@@ -2,6 +2,7 @@
 
 #include "operators/commit/session_keys.h"
 
+#include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/format.h>
@@ -52,7 +53,7 @@ void StoreRegistry::open() {
 void StoreRegistry::close(const Status& cause) {
   const MutexLock lock(mutex_);
   closed_because_ = cause.ok() ? "has stopped; use StoreReader or `weir state` to read its stores"
-                               : "has failed: " + cause.error().to_string();
+                               : "has failed: " + plain_error_text(cause.error());
   changed_.notify_all();
 }
 

@@ -276,7 +276,7 @@ class DeadLetters(RecordsCase):
         before = {letter["eventId"] for letter in self.letters()}
         preview = self.post("/dead-letters/chat.dlq/redrive")
         self.assertEqual((preview["executed"], preview["targets"]),
-                         (False, [{"topic": "chat", "records": preview["redriven"]}]))
+                         (False, [{"topic": "travel-bot-chat-redrive", "records": preview["redriven"]}]))
         self.assertEqual(self.letters(state="redriven"), [])
 
         bodies = [{"execute": True, "maxRedrives": 1}] * 2
@@ -289,8 +289,7 @@ class DeadLetters(RecordsCase):
         # The bot rejects the same messages again.
         sent = collections.Counter(letter["eventId"] for letter in self.letters(state="redriven"))
         self.assertLessEqual(before, set(sent))
-        copies = self.scan("chat", contains="redrive.count", limit=500)
-        self.assertEqual(len(copies), len(sent))
+        self.assertEqual(self.scan("chat", contains="redrive.count", limit=500), [])
         wait_until(lambda: collections.Counter(
             letter["eventId"] for letter in self.letters() if letter["redriveCount"] == 1) == sent)
 

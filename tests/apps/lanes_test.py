@@ -36,6 +36,45 @@ class Lanes(Case):
         self.weir("produce", "chat", "--parse-key", "--key-separator", "=",
                   stdin="".join(f"{line}\n" for line in lines).encode())
 
+    def test_a_setting_reaches_the_lanes(self):
+        self.say("a=hi", "a=", "a=bye", "b=hello")
+        subprocess.run(self.command("chat_bot", "--until-end", "--config", "session.on.exhausted=quarantine"),
+                       capture_output=True, timeout=TIMEOUT, check=True)
+        self.assertEqual(sorted(self.replies()), ["1. hello", "1. hi"])
+
+    def test_a_setting_of_batches_needs_a_handler_that_takes_them(self):
+        done = subprocess.run(self.command("chat_bot", "--until-end", "--config", "session.batch.wait.ms=5"),
+                              capture_output=True, timeout=TIMEOUT, check=False)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn(b"no handler of this program takes a std::span", done.stderr)
+
+    def test_a_dead_letter_outside_a_quarantine_can_be_discarded(self):
+        self.say("a=", "b=")
+        self.run_program("chat_bot", "--until-end", "--quiet")
+        self.say("c=")
+        self.run_program("chat_bot", "--until-end", "--quiet", "--config", "session.on.exhausted=quarantine")
+
+        def discard(*arguments):
+            output = self.weir("dlq", "discard", "chat.dlq", "--unquarantined", "-o", "json", *arguments)
+            return json.loads(output)["discarded"]
+
+        self.assertEqual(discard(), 2)
+        self.assertEqual(discard("--session", "a", "--execute"), 1)
+        self.assertEqual(discard(), 1)
+        self.assertEqual(json.loads(self.weir("dlq", "redrive", "chat.dlq", "-o", "json"))["redriven"], 2)
+
+    def test_a_reset_discards_the_dead_letters_that_it_replays(self):
+        self.say("a=", "a=hi", "a=", *(f"{key}=hi" for key in "bcdefgh"))  # both partitions have an offset 1
+        self.run_program("chat_bot", "--until-end", "--quiet")
+        reset = self.weir("app", "reset", "chat", "--to-offset", "1", "--execute").decode()
+        self.assertIn("dead letters of chat.dlq whose records run again: 1", reset)
+        self.assertEqual(json.loads(self.weir("dlq", "redrive", "chat.dlq", "-o", "json"))["redriven"], 1)
+
+    def test_a_record_without_a_key_is_not_dropped_silently(self):
+        self.weir("produce", "chat", stdin=b"hello\n")
+        done = subprocess.run(self.command("chat_bot", "--until-end"), capture_output=True, timeout=TIMEOUT, check=True)
+        self.assertIn(b"lanes drop records without a key", done.stderr)
+
     def test_they_answer_are_described_and_start_anew_behind_a_reset(self):
         self.say("a=hi", "b=hello", "a=", "a=bye")
         self.answer(3)

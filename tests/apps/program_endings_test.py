@@ -23,8 +23,7 @@ class AfterAnError(Case):
         self.check_closed("orders")
         self.weir("topic", "create", "word-counts", "--config", "max.message.bytes=10")
         self.check_closed("count_words")
-        # Its output topics are missing.
-        self.check_closed("chat_bot")
+        self.check_closed("chat_bot", "--config", "session.workers=65")  # above its maximum
 
 
 class TwoProcesses(Case):

@@ -108,13 +108,15 @@ def closing_instance_keeps_its_partition(fleet):
     fleet.start("a")
     fleet.start("b")
     session = block_session_of(fleet, "a", followers=2)
-    others = [partition for partition, owner in fleet.probe().items() if owner == "b"]
+    commits_prefix = (fleet.kind, fleet.guarantee) == EXACT_PROCESSOR
+    serving = [partition for partition, owner in fleet.probe().items() if owner == "b" or not commits_prefix]
     fleet.signal("a", signal.SIGTERM)
     # Version 0.2 left the group after 8 seconds, whatever the settings.
     watched_until = time.monotonic() + 10
     while time.monotonic() < watched_until:
-        fleet.probe(others)
+        fleet.probe(serving)
         time.sleep(1)
+    fleet.await_log("a", rf"(?m)^WARN .*waits for running handlers.*{session}")
     fleet.start("c")
     fleet.wait_until(lambda: len(fleet.describe_group().members) == 3 or len(fleet.events("start", session)) > 1,
                      "c joins")
@@ -198,7 +200,7 @@ def poisoned_record_is_dead_lettered(fleet):
     assert len(fleet.events("fail")) == 15, fleet.events("fail")
 
 
-def partitions_that_stay_keep_running(fleet):
+def other_sessions_run_during_a_revocation(fleet):
     slow = [fleet.session("slow", partition) for partition in PARTITIONS]
     fleet.start("a")
     fleet.file("gate").touch()
@@ -211,7 +213,11 @@ def partitions_that_stay_keep_running(fleet):
         found = [row["partition"] for row in rows if "hand_over" not in row["paused"]]
         return len(found) == 2 and found
 
-    fleet.probe(fleet.wait_until(staying, "a hands over two partitions"))
+    if fleet.guarantee == EXACTLY_ONCE:  # it commits only a prefix, so the revoked partitions pause
+        fleet.probe(fleet.wait_until(staying, "a hands over two partitions"))
+    else:
+        fleet.await_log("a", "keeping partitions until their handlers return")
+        assert set(fleet.probe().values()) == {"a"}
     fleet.file("gate").unlink()
     fleet.await_balance()
     fleet.finish()
@@ -354,11 +360,11 @@ CASES = {
     closing_instance_warns_at_its_deadline: [PROCESSOR],
     outage_dead_letters_nothing: [PROCESSOR],
     poisoned_record_is_dead_lettered: [LANES],
-    partitions_that_stay_keep_running: [PROCESSOR],
+    other_sessions_run_during_a_revocation: [PROCESSOR],
     group_of_version_0_2_is_upgraded_one_at_a_time: [PROCESSOR],
 }
 # Lanes have always been cooperative.
-PROCESSORS_ONLY = (partitions_that_stay_keep_running, group_of_version_0_2_is_upgraded_one_at_a_time)
+PROCESSORS_ONLY = (other_sessions_run_during_a_revocation, group_of_version_0_2_is_upgraded_one_at_a_time)
 
 
 class Turmoil:

@@ -174,6 +174,25 @@ class Tool(OnKafka):
         self.assert_fails(1, "kafka-acls", arguments=(*login, "produce", "forbidden"))
         self.assertNotIn("topic create", self.stderr)
 
+    def test_a_replay_needs_only_read_and_describe_on_its_input(self):
+        self.tool("topic", "create", self.topic, "--partitions", "3")
+        self.tool("produce", self.topic, stdin=b"tea cake\ntea\n")
+        self.cluster.tool("org.apache.kafka.tools.AclCommand", "--add", "--allow-principal", "User:guest",
+                          "--operation", "Read", "--operation", "Describe", "--topic", self.topic)
+        pathlib.Path("client.properties").write_bytes(
+            f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=guest\nsasl.password={PASSWORD}"
+            .encode())
+        login = ("--bootstrap-server", self.cluster.sasl_bootstrap, "--command-config", "client.properties")
+        topics = self.tool("topic", "list")
+        renamed = ("--topic", f"lines={self.topic}")
+        self.assertEqual(self.run_program("count_words", *login, "--replay", *renamed), b"cake\t1\ntea\t2\n")
+        self.assertEqual(self.tool("topic", "list"), topics)
+        live = (*self.kafka, *renamed, "--topic", f"word-counts={self.topic}-counts", "--application-id", self.topic)
+        self.run_program("count_words", *live, "--until-end")
+        self.tool("produce", self.topic, stdin=b"unread\n")
+        self.assertEqual(self.run_program("count_words", *live, "--replay", "--compare"), b"")
+        self.assertIn("2 equal", self.stderr)
+
     @unittest.skipUnless(support.FULL, "restarts the broker")
     def test_a_following_group_outlasts_an_outage(self):
         self.tool("topic", "create", self.topic)

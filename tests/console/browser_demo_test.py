@@ -212,7 +212,7 @@ class Writes(DemoCase):
         self.fill("dialog", session="dee")
         self.see("dialog .primary", "Preview")  # the preview was for another session
         self.click("Preview")
-        self.see_rows("targets", ("Destination", "Records"), [["shipments", "1"]])
+        self.see_rows("targets", ("Destination", "Records"), [["shipping-shipments-redrive", "1"]])
         self.assertEqual(self.console.get("dead-letters/shipments.dlq")["redriven"], "0")
         self.see("dialog", "arrive after this preview are redriven as well")
         self.click("Redrive 1 record and any newer", "dialog")

@@ -43,6 +43,8 @@ class DisturbedRun {
   // Runs once. Errors: an instance's, a stall, or the first difference from the expected results.
   Status check(const Results& expected);
 
+  Backend& log() { return deployment_.log(); }
+  bool is_exactly_once() const { return is_exactly_once_; }
   const std::string& history() const { return history_; }
   // The kinds of event that have happened.
   const std::set<std::string>& events() const { return events_; }

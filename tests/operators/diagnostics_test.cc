@@ -121,7 +121,7 @@ TEST_F(Diagnostics, DeadLettersOfAPipelineAreListedAndRedriven) {
   EXPECT_EQ(redrive().redriven, 1U);
   ASSERT_TRUE(succeeds(drain(world_, *app_)));
   EXPECT_THAT(letters(),
-              ElementsAre("b numbers-0/1 CORRUPT_MESSAGE 0", "b numbers-0/2 CORRUPT_MESSAGE 1"));
+              ElementsAre("b numbers-0/1 CORRUPT_MESSAGE 0", "b numbers-0/1 CORRUPT_MESSAGE 1"));
 }
 
 TEST_F(Diagnostics, ALetterWithoutARecordIsNotRedriven) {

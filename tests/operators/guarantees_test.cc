@@ -289,7 +289,8 @@ TEST_P(Guarantees, AnOpenTransactionThatHoldsBackInputIsNamed) {
   const testing::CapturedLog log;
   const auto app = start(word_count());
   EXPECT_EQ(drained_counts(*app), (Counts{{"a", 1}}));
-  EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("open transaction")));
+  EXPECT_THAT(log.text(), HasSubstr("an open transaction hides offsets 1 to 1 of lines-0"));
+  EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("waits for an open transaction")));
 
   world_.clock.advance(seconds(11));
   step(*app, 3);
@@ -322,10 +323,10 @@ TEST_P(Guarantees, LanesCommitStateAndForwardedRecordsAtomically) {
   app = start(lanes_then_count());
 
   EXPECT_EQ(drained_counts(*app), (Counts{{"a1", 1}, {"a2", 1}}));
-  EXPECT_EQ(committed_keys("dead").size(), is_exactly_once() ? 1U : 2U);
+  EXPECT_EQ(committed_keys("dead").size(), 1U);
 }
 
-TEST_P(Guarantees, DeadLetterRecordsFollowTheGuarantee) {
+TEST_P(Guarantees, DeadLetterRecordsCommitWithTheState) {
   options_.dead_letter_topic = "dead";
   options_.processing_exception_handler = "continue";
   const Topology topology =
@@ -334,7 +335,7 @@ TEST_P(Guarantees, DeadLetterRecordsFollowTheGuarantee) {
   crash_in_commit(start(topology));
 
   EXPECT_EQ(drained_counts(*start(topology)), Counts());
-  EXPECT_EQ(committed_keys("dead").size(), repeats_output() ? 2U : 1U);
+  EXPECT_EQ(committed_keys("dead").size(), 1U);
 }
 
 TEST_P(Guarantees, TheLetterOfARecordFromTheFutureIsCommittedWithItsOffset) {
@@ -366,8 +367,10 @@ TEST_P(Guarantees, BlockingFunctionsDoNotTimeOutForever) {
   lines.map_values([](const std::string&) { return std::string(20'000, 'x'); })
       .repartition({.name = "wide"})
       .to(kOut);
-  lines.group_by_key().count(kCounts).to_stream().for_each([this](std::int64_t) {
-    world_.clock.advance(seconds(10));
+  int calls = 0;
+  lines.group_by_key().count(kCounts).to_stream().for_each([this, &calls](std::int64_t) {
+    // Too late for the first commit to foresee its timeout.
+    world_.clock.advance(seconds(++calls < 10 ? 0 : 21));
     world_.executor.run_ready();
   });
   const Texts keys = split_words("a b c d e f g h i j k l");

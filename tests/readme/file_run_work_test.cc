@@ -178,7 +178,7 @@ TEST_F(FileRunWork, AHandoverForwardsWhatATopicWould) {
       .to_stream()
       .to(kTotals);
   const weir::Topology topology = std::move(builder).build();
-  ASSERT_TRUE(weir::internal::with_handovers(topology, "steps").has_value());
+  ASSERT_TRUE(weir::internal::with_handovers(topology, "steps", true).has_value());
   const auto results = run(topology);
   ASSERT_TRUE(results.ok()) << results.error().message();
   const auto rows = results->read_all(kTotals);
@@ -192,7 +192,7 @@ TEST(Handovers, KeepTheTopicWhereTheTaskMatters) {
   const auto hands_over = [](const auto& define) {
     weir::StreamBuilder builder;
     define(builder, builder.from(kSteps, &Step::at));
-    return weir::internal::with_handovers(std::move(builder).build(), "steps").has_value();
+    return weir::internal::with_handovers(std::move(builder).build(), "steps", true).has_value();
   };
   using Steps = weir::Stream<std::string, Step>;
   EXPECT_TRUE(hands_over([](auto& /*builder*/, const Steps& steps) {

@@ -29,8 +29,9 @@ class BenchFiles(unittest.TestCase):
     def test_all_jobs_report_the_recorded_metrics(self):
         done = bench(BIN, "--store-partitions", "2", "-o", "json")
         self.assertEqual(done.returncode, 0, done.stderr)
-        recorded = (ROOT / "bench/results/files.jsonl").read_text().splitlines()[1:]
-        self.assertEqual(metrics(done.stdout.splitlines()), metrics(recorded))
+        recorded = [line for name in ("files", "files.replay")
+                    for line in (ROOT / f"bench/results/{name}.jsonl").read_text().splitlines()[1:]]
+        self.assertCountEqual(metrics(done.stdout.splitlines()), set(metrics(recorded)))
 
     def test_a_wrong_result_fails_the_run(self):
         programs = Path(self.enterContext(tempfile.TemporaryDirectory()))

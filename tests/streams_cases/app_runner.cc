@@ -128,7 +128,9 @@ class AppCaseRun {
                           const SerdePair& serdes) {
     testing::RawTestRecord raw{topic, {}, {}, record.timestamp, {}};
     for (const HeaderView& header : record.headers) {
-      raw.headers.emplace_back(header.name, header.value.to_owned());
+      if (!header.name.starts_with("__weir.dlq.")) {  // for redrives, which Kafka Streams lacks
+        raw.headers.emplace_back(header.name, header.value.to_owned());
+      }
     }
     return line_of(raw, decode(record.key.to_owned(), serdes.key),
                    decode(record.value.to_owned(), serdes.value));

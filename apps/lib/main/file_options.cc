@@ -31,6 +31,22 @@ Result<TopicAndText> split_topic(const std::string& argument, const internal::Us
                            argument, fmt::join(std::views::keys(topics.inputs), ", ")));
 }
 
+void check_printing_options(const CLI::App& app, const FileOptions& options) {
+  const bool prints = app.count("--read") + app.count("--replay") > 0;
+  if (options.prints_csv && !prints) {
+    throw CLI::RequiresError("--output-format csv",
+                             "--read or --replay; for a topic, use `weir export`");
+  }
+  if (options.prints_csv && app.count("--compare") > 0) {
+    throw CLI::ExcludesError("--compare", "--output-format csv");
+  }
+  for (const char* const name : {"--allow-loss", "--from-time", "--to-time", "--print-store"}) {
+    if (!prints && app.count(name) > 0) {
+      throw CLI::RequiresError(name, "--read or --replay");
+    }
+  }
+}
+
 }  // namespace
 
 void add_file_options(CLI::App& app, FileOptions& options) {
@@ -59,21 +75,26 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                           ->type_name("TEXT"));
   dependent.push_back(
       app.add_flag("--as-written", options.keeps_order, "Keep the order of the files' lines"));
+  app.add_option("--speed", options.speed,
+                 "Write the records of --load at N times the pace of their event times")
+      ->type_name("N")
+      ->check(CLI::Range(0.001, 1e12).description(""))
+      ->needs(load)
+      ->excludes("--as-written");
   app.add_option("--allow-loss", options.allowed_losses,
-                 "Exit with 0 although --read lost records or timers for this reason; repeatable")
-      ->check(CLI::IsMember({"late", "null_key", "future_timestamp", "timers"}))
-      ->needs(read);
+                 "Exit with 0 although --read or --replay lost records or timers for this reason; "
+                 "repeatable")
+      ->check(CLI::IsMember({"late", "null_key", "future_timestamp", "timers", "dead_letter"}));
   app.get_option("--output-format")
-      ->description("Output format; json prints one object per line, and csv requires --read")
+      ->description(
+          "Output format; json prints one object per line, and csv requires --read or --replay")
       ->type_name("text|json|csv")
       ->transform([&options](const std::string& format) {
         options.prints_csv = format == "csv";
         return options.prints_csv ? "text" : format;
       });
-  app.callback([&options, dependent, read, load] {
-    if (options.prints_csv && read->count() == 0) {
-      throw CLI::RequiresError("--output-format csv", "--read; for a topic, use `weir export`");
-    }
+  app.callback([&app, &options, dependent, read, load] {
+    check_printing_options(app, options);
     for (const CLI::Option* const option : dependent) {
       if (option->count() > 0 && read->count() + load->count() == 0) {
         throw CLI::RequiresError(option->get_name(), "--read or --load");

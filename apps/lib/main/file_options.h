@@ -15,11 +15,12 @@ struct FileOptions {
   std::vector<std::string> keys;
   std::vector<std::string> allowed_losses;
   FileFormat format;
+  double speed = 0;  // of --load, relative to the event times; 0: at once
   bool keeps_order = false;
   bool prints_csv = false;
 };
 
-// Call it after cli::add_application_options(). `options` outlives `app`.
+// Call it between cli::add_application_options() and add_replay_options(). `options` outlives `app`.
 void add_file_options(CLI::App& app, FileOptions& options);
 
 // The files of --read or --load. Errors: kInvalidArgument.

@@ -1,79 +1,16 @@
 #include "apps/lib/main/load_command.h"
 
 #include "apps/cli/history_config.h"
-#include "apps/cli/log_handle.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/input/backfill.h"
-
-#include <weir/runtime/memory_budget.h>
 
 #include <fmt/format.h>
 
-#include <atomic>
+#include <algorithm>
+#include <chrono>
 #include <map>
 
 namespace weir::main_program {
 namespace {
-
-// One run of --load on an open log.
-class Load {
- public:
-  Load(SortedInput& input, cli::Notices& notices, const std::atomic<bool>& stop)
-      : input_(input), notices_(notices), stop_(stop) {}
-
-  // Partitions are merged by timestamp, so only sorted input can be divided among them.
-  Status run(cli::LogHandle& log, std::int32_t partitions, const FileOptions& files) {
-    WEIR_TRY(log.wait_until_ready([this] { return stop_.load(); }));
-    log::ProducerOptions options;
-    options.batch_size = 64 << 10;
-    WEIR_TRY_ASSIGN(producer_, log::Producer::open(log.backend(), options));
-    for (const auto& [topic, totals] : input_.totals()) {
-      WEIR_TRY(create_missing_topics(log.admin(), {{topic, cli::history_config()}}, partitions));
-      WEIR_TRY_ASSIGN(cli::Backfill backfill,
-                      cli::Backfill::open(log.admin(), *producer_, notices_,
-                                          {topic, files.keeps_order ? 0 : totals.bytes}));
-      topics_.emplace(topic, Target{std::move(backfill)});
-    }
-    Status sent = input_.drain([this](const SortedInput::Record& record) { return send(record); });
-    Status closed = producer_->close();
-    if (!sent.ok() && closed.ok()) {
-      return std::move(sent).error().with_context(
-          fmt::format("only the first {} in time order were written, which another --load would "
-                      "repeat",
-                      cli::count_with_noun(written_, "record")));
-    }
-    return closed;
-  }
-
- private:
-  struct Target {
-    cli::Backfill backfill;
-    std::uint64_t sent_bytes = 0;
-  };
-
-  // The records get the time of the clock, so that retention counts from now. Untimed files follow
-  // each other, as they do with --read.
-  Status send(const SortedInput::Record& record) {
-    if (stop_) {
-      return Error(Errc::kClosed, "interrupted");
-    }
-    Target& target = topics_.at(record.topic);
-    time_ = std::max(time_ + (target.sent_bytes == 0 ? 1 : 0), system_clock().now());
-    WEIR_TRY(target.backfill.send({record.topic, {}, record.key, record.value, time_, {}},
-                                  target.sent_bytes));
-    target.sent_bytes += std::max<std::size_t>(record.value.size(), 1);
-    ++written_;
-    return {};
-  }
-
-  SortedInput& input_;
-  cli::Notices& notices_;
-  const std::atomic<bool>& stop_;
-  std::unique_ptr<log::Producer> producer_;
-  std::map<std::string, Target> topics_;
-  Timestamp time_ = 0;
-  std::uint64_t written_ = 0;
-};
 
 // A window or join would stop the application at such a record, at every start.
 void warn_of_future(const SortedInput& input, const AppOptions& options, cli::Notices& notices) {
@@ -104,32 +41,127 @@ Status create_missing_topics(Admin& admin, const std::map<std::string, TopicConf
   return {};
 }
 
-Status run_load_command(const std::string& program, const Topology& topology, AppOptions defaults,
-                        const cli::StreamOptions& options, const FileOptions& files) {
+FileLoad::FileLoad(const std::string& program, const internal::UserTopics& topics,
+                   const AppOptions& settings, const cli::StreamOptions& options,
+                   const FileOptions& files)
+    : program_(program),
+      options_(options),
+      files_(files),
+      memory_limit_(settings.memory_max_bytes),
+      notices_(notices_of(program, topics)),
+      input_(topics, settings, {system_clock().now(), 0}, notices_) {}
+
+Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
+                                                 const Topology& topology, AppOptions defaults,
+                                                 const cli::StreamOptions& options,
+                                                 const FileOptions& files) {
   const internal::UserTopics topics = internal::user_topics(topology);
   WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(std::move(defaults), options));
   WEIR_TRY_ASSIGN(const std::vector<InputSource> sources, input_sources(files, topics));
-  const MemoryBudget::Limit memory_limit(settings.memory_max_bytes);
-  cli::Notices notices = notices_of(program, topics);
-  SortedInput input(topics, settings, {system_clock().now(), 0}, notices);
-  WEIR_TRY(input.read(sources));
-  warn_of_future(input, settings, notices);
+  const auto has_times = [&topics](const InputSource& source) {
+    return topics.inputs.at(source.file.topic).has_payload_time;
+  };
+  if (files.speed > 0 && std::ranges::none_of(sources, has_times)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("--speed needs event times, but the rows of topic {} have none; give "
+                             "its source a timestamp function",
+                             sources.front().file.topic));
+  }
+  std::unique_ptr<FileLoad> load(new FileLoad(program, topics, settings, options, files));
+  WEIR_TRY(load->input_.read(sources));
+  warn_of_future(load->input_, settings, load->notices_);
+  return load;
+}
 
-  std::atomic<bool> stop{false};
-  const cli::StopSignal signal([&stop] { stop = true; });
-  WEIR_TRY_ASSIGN(const auto log, cli::LogHandle::open(options.common, cli::Access::kCreate));
-  const Status loaded = Load(input, notices, stop).run(*log, options.partitions.value_or(1), files);
+Status FileLoad::run_alone() {
+  const cli::StopSignal signal([this] { stop(); });
+  WEIR_TRY_ASSIGN(const auto log, cli::LogHandle::open(options_.common, cli::Access::kCreate));
+  const Status loaded = run_on(*log);
   const Status closed = log->close();
-  WEIR_TRY(loaded.ok() ? closed : loaded);
-  for (const auto& [topic, totals] : input.totals()) {
-    if (!options.common.quiet) {
-      cli::say("{}: loaded {} into topic {}\n", program,
+  return loaded.ok() ? closed : loaded;
+}
+
+Status FileLoad::run_on(cli::LogHandle& log) {
+  WEIR_TRY(log.wait_until_ready([this] { return stop_.load(); }));
+  WEIR_TRY(open(log.admin()));
+  log::ProducerOptions options;
+  options.batch_size = 64 << 10;
+  WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
+                  log::Producer::open(log.backend(), options));
+  const Status sent = run(*producer, {});
+  const Status closed = producer->close();
+  return sent.ok() ? closed : sent;
+}
+
+Status FileLoad::open(Admin& admin) {
+  admin_ = &admin;
+  for (const auto& [topic, totals] : input_.totals()) {
+    WEIR_TRY(create_missing_topics(admin, {{topic, cli::history_config()}},
+                                   options_.partitions.value_or(1)));
+  }
+  return {};
+}
+
+// Partitions are merged by timestamp, so only sorted input can be divided among them.
+Status FileLoad::run(log::Producer& producer, const std::string& /*topic*/) {
+  std::map<std::string, Target> targets;
+  for (const auto& [topic, totals] : input_.totals()) {
+    WEIR_TRY_ASSIGN(cli::Backfill backfill,
+                    cli::Backfill::open(*admin_, producer, notices_,
+                                        {topic, files_.keeps_order ? 0 : totals.bytes}));
+    targets.emplace(topic, Target{std::move(backfill)});
+  }
+  Status sent = input_.drain(
+      [&](const SortedInput::Record& record) { return send(targets.at(record.topic), record); });
+  WEIR_TRY(producer.flush());
+  if (!sent.ok()) {
+    return std::move(sent).error().with_context(fmt::format(
+        "only the first {} in time order were written, which another --load would repeat",
+        cli::count_with_noun(written_, "record")));
+  }
+  for (const auto& [topic, totals] : input_.totals()) {
+    if (!options_.common.quiet) {
+      cli::say("{}: loaded {} into topic {}\n", program_,
                cli::count_with_noun(totals.records, "record"), topic);
     }
   }
-  if (input.skipped() > 0) {
-    cli::say("{}: skipped {}\n", program, cli::count_with_noun(input.skipped(), "line"));
+  if (input_.skipped() > 0) {
+    cli::say("{}: skipped {}\n", program_, cli::count_with_noun(input_.skipped(), "line"));
   }
+  return {};
+}
+
+void FileLoad::stop() {
+  stop_ = true;
+  bell_.ring();
+}
+
+void FileLoad::await_turn(Timestamp event_time) {
+  const auto [first_time, began] =
+      first_.value_or(std::pair(event_time, system_clock().monotonic()));
+  first_ = {first_time, began};
+  using Milliseconds = std::chrono::duration<double, std::milli>;
+  const Milliseconds due(static_cast<double>(event_time - first_time) / files_.speed);
+  for (Milliseconds left = due - (system_clock().monotonic() - began); left.count() > 0 && !stop_;
+       left = due - (system_clock().monotonic() - began)) {
+    bell_.wait(std::chrono::ceil<Duration>(std::min<Milliseconds>(left, std::chrono::hours(1))));
+  }
+}
+
+// The records get the time of the clock, so that retention counts from now. Untimed files follow
+// each other, as they do with --read.
+Status FileLoad::send(Target& target, const SortedInput::Record& record) {
+  if (files_.speed > 0 && record.event_time >= 0) {
+    await_turn(record.event_time);
+  }
+  if (stop_) {
+    return Error(Errc::kClosed, "interrupted");
+  }
+  time_ = std::max(time_ + (target.sent_bytes == 0 ? 1 : 0), system_clock().now());
+  WEIR_TRY(target.backfill.send({record.topic, {}, record.key, record.value, time_, {}},
+                                target.sent_bytes));
+  target.sent_bytes += std::max<std::size_t>(record.value.size(), 1);
+  ++written_;
   return {};
 }
 

@@ -1,15 +1,63 @@
 #pragma once
 
+#include "apps/cli/bell.h"
+#include "apps/cli/log_handle.h"
+#include "apps/input/backfill.h"
 #include "apps/lib/main/file_options.h"
 
+#include <weir/runtime/memory_budget.h>
+
+#include <atomic>
+#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 namespace weir::main_program {
 
-// Writes the files of --load to the topology's input topics, which it creates if they are missing.
-// Nothing is written unless all files can be read.
-Status run_load_command(const std::string& program, const Topology& topology, AppOptions defaults,
-                        const cli::StreamOptions& options, const FileOptions& files);
+// The files of --load, which it writes to the topology's input topics.
+class FileLoad final : public cli::Feeder {
+ public:
+  // Reads all files, so that nothing is written unless they can be read. The options outlive it.
+  static Result<std::unique_ptr<FileLoad>> read(const std::string& program,
+                                                const Topology& topology, AppOptions defaults,
+                                                const cli::StreamOptions& options,
+                                                const FileOptions& files);
+
+  // Opens the program's log, writes the records and closes it. A signal interrupts it.
+  Status run_alone();
+
+  // Creates the missing topics. It precedes run().
+  Status open(Admin& admin);
+  Status run(log::Producer& producer, const std::string& /*topic*/) override;
+  void stop() override;
+
+ private:
+  struct Target {
+    cli::Backfill backfill;
+    std::uint64_t sent_bytes = 0;
+  };
+
+  FileLoad(const std::string& program, const internal::UserTopics& topics,
+           const AppOptions& settings, const cli::StreamOptions& options, const FileOptions& files);
+  Status run_on(cli::LogHandle& log);
+  Status send(Target& target, const SortedInput::Record& record);
+  void await_turn(Timestamp event_time);
+
+  const std::string program_;
+  const cli::StreamOptions& options_;
+  const FileOptions& files_;
+  const MemoryBudget::Limit memory_limit_;
+  cli::Notices notices_;
+  SortedInput input_;
+  Admin* admin_ = nullptr;
+  std::atomic<bool> stop_{false};
+  cli::Bell bell_;
+  std::optional<std::pair<Timestamp, MonotonicTime>>
+      first_;  // the first event time, and when it was sent
+  Timestamp time_ = 0;
+  std::uint64_t written_ = 0;
+};
 
 // Creates the topics that do not exist.
 Status create_missing_topics(Admin& admin, const std::map<std::string, TopicConfig>& topics,

@@ -117,32 +117,51 @@ std::string output_json(std::string_view layout, const std::optional<std::string
       time_at(sizeof(Timestamp)), is_session ? "," + time_at(suffix) : "");
 }
 
-Status OrderedOutput::add(const RecordView& record) {
+std::string result_rank(const internal::UserTopic& topic, const RecordView& record) {
   std::string rank;
-  if (!topic_.is_table) {
+  if (!topic.is_table) {
     append_signed_rank(rank, record.timestamp);
   }
-  append_key_rank(rank, output_json(topic_.key_layout, record.key.to_owned()));
+  append_key_rank(rank, output_json(topic.key_layout, record.key.to_owned()));
+  return rank;
+}
+
+std::string encode_result(const RecordView& record) {
+  std::string row;
+  append_nullable_field(row, record.key);
+  append_nullable_field(row, record.value);
+  append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
+  return row;
+}
+
+FileRun::Output decode_result(ByteView row) {
+  FileRun::Output record;
+  record.key = take_nullable_field(row).to_owned();
+  record.value = take_nullable_field(row).to_owned();
+  record.timestamp = static_cast<Timestamp>(take_unsigned(row));
+  return record;
+}
+
+Status OrderedOutput::add(const RecordView& record) {
+  if (!topic_.is_table && !times_.contains(record.timestamp)) {
+    return {};
+  }
+  std::string rank = result_rank(topic_, record);
   if (!topic_.is_table) {
     append_unsigned(rank, added_++);
   } else if (!record.key.is_null()) {  // the rank is the row's identity
     (rank += '1').append(record.key.view());
   }
-  std::string row;
-  append_nullable_field(row, record.key);
-  append_nullable_field(row, record.value);
-  append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
-  return rows_.add(rank, row);
+  return rows_.add(rank, encode_result(record));
 }
 
 Status OrderedOutput::drain(const std::function<bool(FileRun::Output)>& visit) {
   return rows_.drain([&](ByteView row) {
-    FileRun::Output record;
-    record.key = take_nullable_field(row).to_owned();
-    record.value = take_nullable_field(row).to_owned();
-    record.timestamp = static_cast<Timestamp>(take_unsigned(row));
+    FileRun::Output record = decode_result(row);
     const bool is_deleted = topic_.is_table && !record.value.has_value();
-    return is_deleted || visit(std::move(record));
+    const bool is_shown = !is_deleted && times_.contains(record.timestamp);
+    has_visited_ = has_visited_ || is_shown;
+    return !is_shown || visit(std::move(record));
   });
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/sorted_rows.h"
+#include "apps/lib/main/selection.h"
 
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
@@ -28,21 +29,33 @@ std::vector<std::string_view> plain_strings(std::string_view json);
 // marks and escapes. Other JSON is its own element.
 std::vector<std::string> element_texts(std::string_view json);
 
+// Bytes that compare in the order of FileRun::outputs. Different keys can have the same.
+std::string result_rank(const internal::UserTopic& topic, const RecordView& record);
+// A record as a row of cli::SortedRows. Further bytes may follow it.
+std::string encode_result(const RecordView& record);
+FileRun::Output decode_result(ByteView row);
+
 // Puts the records of an output topic into the order of FileRun::outputs.
 // Bounds and errors: those of cli::SortedRows.
 class OrderedOutput {
  public:
-  explicit OrderedOutput(internal::UserTopic topic) : topic_(std::move(topic)) {}
+  // It leaves out the records, or the last rows of a table, whose timestamps are not in `times`.
+  explicit OrderedOutput(internal::UserTopic topic, TimeRange times = {})
+      : topic_(std::move(topic)), times_(times) {}
 
+  const internal::UserTopic& topic() const { return topic_; }
   // Records arrive in the order of each partition.
   Status add(const RecordView& record);
   // Visits the records until `visit` returns false, and forgets them.
   Status drain(const std::function<bool(FileRun::Output)>& visit);
+  bool has_visited() const { return has_visited_; }
 
  private:
   internal::UserTopic topic_;
+  TimeRange times_;
   cli::SortedRows rows_;
   std::uint64_t added_ = 0;
+  bool has_visited_ = false;
 };
 
 }  // namespace weir::main_program

@@ -7,6 +7,7 @@
 #include "apps/lib/main/load_command.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/read_command.h"
+#include "apps/lib/main/replay_command.h"
 
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
@@ -36,7 +37,7 @@ int run_on_log(cli::StreamProgram program, const Topology& topology, cli::Stream
   }
   for (const auto& [name, topic] : topics.inputs) {
     // A topic that the application writes itself need not exist yet.
-    if (!topic.is_global && !topics.outputs.contains(name)) {
+    if ((!topic.is_global || !options.from_dir.empty()) && !topics.outputs.contains(name)) {
       options.other_inputs.push_back(name);
     } else if (!options.common.is_cluster()) {
       others.try_emplace(name, cli::history_config());
@@ -49,47 +50,107 @@ int run_on_log(cli::StreamProgram program, const Topology& topology, cli::Stream
   return cli::run_stream_program(std::move(program), options);
 }
 
-int run_parsed(int argc, char** argv, const Topology& topology, cli::StreamProgram program,
-               std::vector<Job> jobs) {
+// What the command line asks for.
+struct CommandLine {
   cli::StreamOptions options;
+  FileOptions files;
+  ReplayFlags replay;
+  std::vector<std::string> renames;
+  bool resyncs = false;
+};
+
+// An export follows its topic. An import names its topics itself.
+Result<Topology> rename_topics(const Topology& topology, const CommandLine& line,
+                               std::vector<Job>& jobs) {
+  WEIR_TRY(Status(topology.status()));
+  if (line.renames.empty()) {
+    return topology;
+  }
+  const auto names = cli::parse_pairs(line.renames);
+  if (!names.ok() || names->size() != line.renames.size()) {
+    return Error(Errc::kInvalidArgument, "write --topic as NAME=OTHER, once for each topic");
+  }
+  for (Job& job : jobs) {
+    if (const auto other = names->find(job.export_options.topic); other != names->end()) {
+      job.export_options.topic = other->second;
+    }
+  }
+  return internal::with_renamed_topics(topology, *names);
+}
+
+int run_service(cli::StreamProgram program, const Topology& topology, CommandLine line,
+                std::vector<Job> jobs) {
+  cli::StreamOptions& options = line.options;
+  options.until_end = options.until_end || program.finishes_input;
+  std::unique_ptr<FileLoad> load;
+  if (!line.files.load.empty()) {
+    Result<std::unique_ptr<FileLoad>> read =
+        FileLoad::read(program.name, topology, program.defaults, options, line.files);
+    const bool feeds_application = options.until_end && line.files.speed > 0;
+    const Status loaded = !read.ok() || feeds_application ? read.status() : (*read)->run_alone();
+    if (!loaded.ok() || !options.until_end) {
+      return loaded.ok() ? cli::kOk : report_file_error(program.name, loaded.error());
+    }
+    load = feeds_application ? *std::move(read) : nullptr;
+  }
+  if (load != nullptr) {
+    program.open_feeder = [&load](Backend& log) -> Result<std::unique_ptr<cli::Feeder>> {
+      WEIR_TRY(load->open(log.admin()));
+      return std::unique_ptr<cli::Feeder>(std::move(load));
+    };
+  }
+  program.before_commit = flush_stdout;
+  JobRunner runner(std::move(jobs), topology,
+                   {!options.until_end, line.resyncs, options.partitions});
+  program.jobs = &runner;
+  return run_on_log(std::move(program), topology, options);
+}
+
+int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram program,
+               std::vector<Job> jobs) {
+  CommandLine line;
+  cli::StreamOptions& options = line.options;
   options.application_id =
       program.defaults.application_id.empty() ? program.name : program.defaults.application_id;
   options.threads = program.defaults.num_stream_threads;
-  FileOptions files;
   CLI::App app("Runs a Weir pipeline on a data directory, a cluster or files", program.name);
   cli::add_application_options(app, options);
   app.add_flag("--finish", program.finishes_input,
                "Like --until-end, but also close the open windows and fire the pending timers, "
                "which cannot be undone");
-  add_file_options(app, files);
-  bool resyncs = false;
+  app.add_option("--topic", line.renames,
+                 "Use topic OTHER where the program reads or writes NAME; repeatable")
+      ->type_name("NAME=OTHER")
+      ->expected(1)
+      ->take_all();
+  add_file_options(app, line.files);
+  add_replay_options(app, line.replay, options, line.files.format.time_zone);
   if (std::ranges::any_of(jobs, [](const Job& job) { return job.source != nullptr; })) {
-    app.add_flag("--resync", resyncs, "Read the sources of the imports from their beginning");
+    app.add_flag("--resync", line.resyncs, "Read the sources of the imports from their beginning")
+        ->excludes("--replay");
   }
   if (int code = 0; !cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
-  if (!topology.status().ok()) {
-    return cli::report(program.name.c_str(), topology.status().error());
+  const Result<Topology> topology = rename_topics(given, line, jobs);
+  if (!topology.ok()) {
+    return cli::report(program.name.c_str(), topology.error());
   }
   end_at_closed_pipe();
-  if (!files.read.empty()) {
-    const Result<int> code =
-        run_read_command(program.name, topology, program.defaults, options, files);
+  if (!line.files.read.empty()) {
+    const Result<int> code = run_read_command(program.name, *topology, program.defaults, options,
+                                              line.files, line.replay.selection);
     return code.ok() ? *code : report_file_error(program.name, code.error());
   }
-  options.until_end = options.until_end || program.finishes_input;
-  if (!files.load.empty()) {
-    const Status loaded =
-        run_load_command(program.name, topology, program.defaults, options, files);
-    if (!loaded.ok() || !options.until_end) {
-      return loaded.ok() ? cli::kOk : report_file_error(program.name, loaded.error());
-    }
+  if (line.replay.replays) {
+    const Result<int> code = run_replay_command(program.name, *topology, program.defaults, options,
+                                                line.files, line.replay);
+    return code.ok()
+               ? *code
+               : cli::report(program.name.c_str(),
+                             Error(code.error().code(), cli::escaped(code.error().message())));
   }
-  program.before_commit = flush_stdout;
-  JobRunner runner(std::move(jobs), topology, {!options.until_end, resyncs, options.partitions});
-  program.jobs = &runner;
-  return run_on_log(std::move(program), topology, std::move(options));
+  return run_service(std::move(program), *topology, std::move(line), std::move(jobs));
 }
 
 }  // namespace

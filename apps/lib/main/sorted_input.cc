@@ -259,38 +259,38 @@ Status SortedInput::drain_as_written(const Visitor& visit) {
     for (std::size_t i = 0; i < times.size(); ++i) {
       const RecordView& record = block.records[i];
       const std::string& topic = *std::prev(topics_at_.upper_bound(record.offset))->second;
-      WEIR_TRY(visit({topic, record.key, record.value.view(), record.timestamp}, times[i]));
+      WEIR_TRY(visit({topic, record.key, record.value.view(), record.timestamp, times[i]}));
     }
     offset = block.next_offset;
   }
   return {};
 }
 
-Status SortedInput::drain(const std::function<Status(const Record&)>& visit) {
+Status SortedInput::drain(const Visitor& visit) {
   if (is_sorted_) {
-    return drain_as_written(
-        [&](const Record& record, Timestamp /*time*/) { return visit(record); });
+    return drain_as_written(visit);
   }
   cli::SortedRows rows;
   std::string row;
   std::uint64_t offset = 0;
-  WEIR_TRY(drain_as_written([&](const Record& record, Timestamp time) {
-    // The rank is the time and the offset, and the row begins with that offset.
-    constexpr std::size_t kTimeBytes = sizeof(Timestamp);
+  WEIR_TRY(drain_as_written([&](const Record& record) {
+    // The row begins with its rank: the time and the offset.
     row.clear();
-    append_signed_rank(row, time);
+    append_signed_rank(row, record.event_time);
     append_unsigned(row, offset++);
     append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
     append_nullable_field(row, record.key);
     row += record.value;
-    return rows.add(ByteView(row).substr(0, 2 * kTimeBytes), ByteView(row).substr(kTimeBytes));
+    return rows.add(ByteView(row).substr(0, 2 * sizeof(Timestamp)), row);
   }));
   Status visited;
   WEIR_TRY(rows.drain([&](ByteView sorted) {
+    const auto event_time = static_cast<Timestamp>(take_unsigned(sorted) ^ kSignBit);
     const Offset from(static_cast<std::int64_t>(take_unsigned(sorted)));
     const auto timestamp = static_cast<Timestamp>(take_unsigned(sorted));
     const NullableBytes key = take_nullable_field(sorted);
-    visited = visit({*std::prev(topics_at_.upper_bound(from))->second, key, sorted, timestamp});
+    visited = visit(
+        {*std::prev(topics_at_.upper_bound(from))->second, key, sorted, timestamp, event_time});
     return visited.ok();
   }));
   return visited;

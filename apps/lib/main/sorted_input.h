@@ -37,6 +37,7 @@ class SortedInput {
     NullableBytes key;
     ByteView value;
     Timestamp timestamp = kNoTimestamp;
+    Timestamp event_time = kNoTimestamp;  // by which it was sorted, if it has one
   };
 
   // A record's timestamp is `first_timestamp` plus `step_ms` times its number in the files.
@@ -51,8 +52,9 @@ class SortedInput {
   // Errors: kInvalidArgument (a topic or an option), kInvalidRecord with the file and the line,
   // unless the error policies skip such records, kNotFound, kIo.
   Status read(const std::vector<InputSource>& sources);
+  using Visitor = std::function<Status(const Record&)>;
   // Visits the records and forgets them. Errors: those of `visit`, kIo.
-  Status drain(const std::function<Status(const Record&)>& visit);
+  Status drain(const Visitor& visit);
   // Instead of drain(), if the records are of one topic and were in order already.
   std::optional<Spool> take_unchanged();
 
@@ -76,7 +78,6 @@ class SortedInput {
     std::uint64_t line = 0;
   };
 
-  using Visitor = std::function<Status(const Record&, Timestamp event_time)>;
   struct Target {
     const std::string& topic;
     Totals& totals;

@@ -9,8 +9,8 @@ namespace weir::main_program {
 namespace {
 
 Error cannot_repeat(const std::string& what) {
-  return {Errc::kUnsupported, "a run on files cannot " + what +
-                                  " after an error; correct that error, or use a data directory"};
+  return {Errc::kUnsupported, "a run on files or a replay cannot " + what +
+                                  " after an error; correct that error, or run it as a service"};
 }
 
 class TransientSource final : public RecordSource {
@@ -111,7 +111,7 @@ class TransientSink final : public RecordSink {
 
   Result<SinkTopicInfo> open_topic(const std::string& name) override {
     const MutexLock lock(topics_.mutex);
-    TransientTopics::Topic* const topic = topics_.find(name);
+    TransientTopics::Topic* const topic = topics_.find_for_writing(name);
     if (topic == nullptr) {
       return no_transient_topic(name);
     }

@@ -9,7 +9,7 @@
 
 namespace weir::main_program {
 
-// The log of a run on files (docs/adr/0050). It serves one application that never restarts.
+// The log of a run on files or a replay (docs/adr/0050), for an application that never restarts.
 //
 // A record is visible when it is sent, and nothing is synced. Work cannot be repeated, so reading a
 // changelog or a purged record, and aborting a transaction with records, fail with kUnsupported.

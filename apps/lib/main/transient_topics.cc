@@ -46,6 +46,41 @@ void TransientTopics::add(const std::string& name, std::int32_t partitions,
   }
 }
 
+void TransientTopics::create_on_write() {
+  const MutexLock lock(mutex);
+  created_on_write_.emplace();
+}
+
+std::vector<std::string> TransientTopics::created_on_write() {
+  const MutexLock lock(mutex);
+  return created_on_write_.value_or(std::vector<std::string>());
+}
+
+// Weir's own topics get their settings from their writers.
+TransientTopics::Topic* TransientTopics::find_for_writing(const std::string& name) {
+  if (topics_.contains(name) || !created_on_write_.has_value() || name.starts_with("__")) {
+    return find(name);
+  }
+  created_on_write_->push_back(name);
+  return &insert({name, 1, {}});
+}
+
+void TransientTopics::borrow(TopicDescription topic) {
+  const MutexLock lock(mutex);
+  Topic& borrowed = insert({topic.name, topic.partitions, {}});
+  borrowed.description = std::move(topic);
+}
+
+void TransientTopics::set_ranges(OffsetRanges ranges) {
+  const MutexLock lock(mutex);
+  ranges_ = std::make_shared<const OffsetRanges>(std::move(ranges));
+}
+
+std::shared_ptr<const OffsetRanges> TransientTopics::ranges() {
+  const MutexLock lock(mutex);
+  return ranges_;
+}
+
 void TransientTopics::commit(const std::string& group, std::span<const PartitionOffset> offsets) {
   const MutexLock lock(mutex);
   for (const auto& [partition, offset] : offsets) {
@@ -86,6 +121,10 @@ Status TransientTopics::delete_topic(const std::string& name) {
 // A changelog starts at 0, so that a restore fails at its first record instead of skipping all.
 Result<PartitionOffsets> TransientTopics::offsets(const TopicPartition& partition) {
   const MutexLock lock(mutex);
+  if (const auto borrowed = ranges_->find(partition); borrowed != ranges_->end()) {
+    const auto [start, end] = borrowed->second;
+    return PartitionOffsets{start, end, end, end};
+  }
   WEIR_TRY_ASSIGN(const Spool* const spool, this->partition(partition));
   const Offset start = find(partition.topic)->is_changelog ? Offset(0) : spool->start();
   return PartitionOffsets{start, spool->end(), spool->end(), spool->end()};

@@ -14,6 +14,13 @@
 
 namespace weir::main_program {
 
+// The offsets [start, end) of a partition.
+struct OffsetRange {
+  Offset start;
+  Offset end;
+};
+using OffsetRanges = std::map<TopicPartition, OffsetRange>;
+
 // The topics and group offsets of a TransientLog. A changelog takes offsets but keeps no records.
 // Threading: thread-safe.
 class TransientTopics final : public Admin {
@@ -33,6 +40,16 @@ class TransientTopics final : public Admin {
 
   // Creates a topic of the program, unless it exists. `records` become its first partition.
   void add(const std::string& name, std::int32_t partitions, std::optional<Spool> records = {});
+  // From now on, a sink creates the topics that it opens.
+  void create_on_write();
+  std::vector<std::string> created_on_write();
+  // For a sink; null if there is no such topic and it is not created.
+  Topic* find_for_writing(const std::string& name) WEIR_REQUIRES(mutex);
+  // For a HistoryLog: a topic whose records are in another log, and the offsets of all such topics.
+  void borrow(TopicDescription topic);
+  void set_ranges(OffsetRanges ranges);
+  std::shared_ptr<const OffsetRanges> ranges();
+
   void commit(const std::string& group, std::span<const PartitionOffset> offsets);
 
   Result<TopicDescription> create_topic(const TopicSpec& spec) override;
@@ -62,6 +79,10 @@ class TransientTopics final : public Admin {
   std::shared_ptr<SpoolSpace> space_ = std::make_shared<SpoolSpace>();
   std::map<std::string, Topic> topics_ WEIR_GUARDED_BY(mutex);
   std::map<std::string, std::map<TopicPartition, CommittedOffset>> groups_ WEIR_GUARDED_BY(mutex);
+  std::optional<std::vector<std::string>> created_on_write_ WEIR_GUARDED_BY(mutex);
+  // Shared with the sources, which notice a new one by its address.
+  std::shared_ptr<const OffsetRanges> ranges_ WEIR_GUARDED_BY(mutex) =
+      std::make_shared<OffsetRanges>();
 };
 
 Error no_transient_topic(const std::string& name);

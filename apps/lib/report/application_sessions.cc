@@ -3,6 +3,7 @@
 #include "apps/lib/report/json_values.h"
 
 #include <weir/operators/session_status.h>
+#include <weir/runtime/internal/error_text.h>
 
 #include <fmt/format.h>
 
@@ -72,7 +73,7 @@ Json unfinished_record_json(const UnfinishedRecord& record) {
                {"stateMs", wide(record.state_ms)},
                {"failures", record.failures},
                {"behind", record.behind},
-               {"cause", null_if_empty(record.cause)},
+               {"cause", null_if_empty(internal::plain_error_text(record.cause))},
                {"retryInMs", wide(record.retry_in_ms)},
                {"text", record.text()}});
   return json;
@@ -210,7 +211,7 @@ bool UnfinishedRecord::is_stuck() const {
 std::string UnfinishedRecord::text() const {
   std::string words = fmt::format("Offset {} of {}{} ", offset, partition.to_string(),
                                   session ? fmt::format(" (session {})", *session) : "");
-  const std::string error = cause.empty() ? "" : ": " + cause;
+  const std::string error = cause.empty() ? "" : ": " + internal::plain_error_text(cause);
   if (state == "dead_letter") {
     words += fmt::format("waits to be written to the dead-letter topic{}.", error);
   } else if (failures > 0) {

@@ -1,5 +1,6 @@
 #include "log/inspect/stored/stored_growth.h"
 
+#include <weir/log/internal/topic_overlay.h>
 #include <weir/log/stored_log.h>
 
 #include <fmt/format.h>
@@ -372,7 +373,7 @@ class OverlayGroup final : public Group, private GroupListener {
 
 class Overlay final : public Backend {
  public:
-  Overlay(BorrowedTopics topics, StoredLog& stored, Backend& own)
+  Overlay(BorrowedTopics topics, Backend& stored, Backend& own)
       : topics_(std::move(topics)),
         stored_(stored),
         own_(own),
@@ -424,12 +425,21 @@ class Overlay final : public Backend {
   }
 
   const BorrowedTopics topics_;
-  StoredLog& stored_;
+  Backend& stored_;
   Backend& own_;
   OverlayAdmin admin_;
 };
 
 }  // namespace
+
+Result<std::unique_ptr<Backend>> overlay_topics(Backend& stored, Backend& own) {
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, stored.admin().list_topics());
+  BorrowedTopics borrowed;
+  for (const TopicDescription& topic : topics) {
+    borrowed[topic.name] = {stand_in_name(topic), topic.partitions, {}};
+  }
+  return std::unique_ptr<Backend>(std::make_unique<Overlay>(std::move(borrowed), stored, own));
+}
 
 Result<std::unique_ptr<Backend>> read_topics_from(StoredLog& stored,
                                                   std::vector<std::string> topics, Backend& own) {

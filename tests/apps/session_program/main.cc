@@ -8,9 +8,14 @@
 // between blocks while the file FOLDER/GATE exists. It fails while FOLDER/down or
 // FOLDER/down-SESSION exists. Its reply is "SEQUENCE STATE", where the state is a hash of the
 // session's history. If FOLDER/crash-NAME exists, the process is killed in its next transaction.
+//
+// A value "SEQUENCE:TROUBLE=TIME" changes the call until that wall-clock time: `call` blocks,
+// `flood` takes 200 ms, `refuse` asks for a wait and `redrive` is dead-lettered. If FOLDER/calls
+// exists, each call appends "NAME SESSION SEQUENCE RECORDS TIME" to it.
 #include <weir/log/kafka_backend.h>
 #include <weir/log/shared_log.h>
 #include <weir/operators/status_pages.h>
+#include <weir/runtime/internal/pause.h>
 #include <weir/runtime/session_settings.h>
 #include <weir/runtime/thread_annotations.h>
 #include <weir/weir.h>
@@ -24,6 +29,7 @@
 #include <fstream>
 #include <iostream>
 #include <map>
+#include <span>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -33,6 +39,7 @@ namespace weir::session_program {
 namespace {
 
 using Settings = std::map<std::string, std::string>;
+using Message = Record<std::string, std::string>;
 using Text = Topic<std::string, std::string>;
 
 std::filesystem::path& crash_file() {
@@ -40,37 +47,93 @@ std::filesystem::path& crash_file() {
   return path;
 }
 
+Outcome meet_trouble(const std::string& value) {
+  const std::size_t colon = value.find(':');
+  const std::size_t equals = value.find('=', colon);
+  if (equals == std::string::npos) {
+    return Outcome::ok();
+  }
+  const std::string trouble = value.substr(colon + 1, equals - colon - 1);
+  const Timestamp end = std::stoll(value.substr(equals + 1));
+  const auto left = [end] { return std::chrono::milliseconds(end - system_clock().now()); };
+  while (trouble == "call" && left().count() > 0) {
+    internal::pause_for(left());
+  }
+  if (left().count() <= 0) {
+    return Outcome::ok();
+  }
+  if (trouble == "refuse") {
+    return Outcome::retry({Errc::kUnavailable, "HTTP 429"}, std::chrono::milliseconds(500));
+  }
+  if (trouble == "redrive") {
+    return Outcome::dead({Errc::kInvalidRecord, "HTTP 400"});
+  }
+  internal::pause_for(std::chrono::milliseconds(200));
+  return Outcome::ok();
+}
+
+enum class Troubles : std::uint8_t { kMet, kIgnored };
+
 class Handler {
  public:
-  Handler(std::string folder, std::string name)
-      : folder_(std::move(folder)), name_(std::move(name)) {}
+  Handler(std::string folder, std::string name, Troubles troubles)
+      : folder_(std::move(folder)), name_(std::move(name)), troubles_(troubles) {}
 
+  // The journal has a failed batch as an attempt of its first record.
   template <class Lane>
-  Outcome operator()(const Record<std::string, std::string>& record, Lane& lane) const {
-    std::int64_t sequence = 0;
-    std::string gate;
-    std::istringstream(record.value) >> sequence >> gate;
-    const std::string attempt = record.key + " " + std::to_string(sequence) + " " +
-                                std::to_string(lane.attempt().fence.generation);
-    note("start", attempt);
-    while (!gate.empty() && exists(gate)) {
-      Mutex mutex;
-      const MutexLock lock(mutex);
-      CondVar().wait_for(mutex, std::chrono::milliseconds(10));
+  Outcome operator()(std::span<const Message> batch, Lane& lane) const {
+    const std::string& key = batch.front().key;
+    const auto attempt = [&](const Message& record) {
+      return key + " " + std::to_string(sequence_of(record)) + " " +
+             std::to_string(lane.attempt().fence.generation);
+    };
+    note_call(batch);
+    note("start", attempt(batch.front()));
+    for (const Message& record : batch) {
+      if (Outcome outcome = call(record); outcome.kind != Outcome::Kind::kOk) {
+        note("fail", attempt(batch.front()));
+        return outcome;
+      }
     }
-    if (exists("down") || exists("down-" + record.key)) {
-      note("fail", attempt);
-      return Outcome::retry({Errc::kIo, "the dependency is down"});
+    for (const Message& record : batch) {
+      if (&record != batch.data()) {
+        note("start", attempt(record));
+      }
+      const std::int64_t sequence = sequence_of(record);
+      const std::int64_t state = (lane.state().value_or(0) * 31 + sequence + 1) % 1'000'000'007;
+      lane.state() = state;
+      lane.forward({.key = key, .value = std::to_string(sequence) + " " + std::to_string(state)});
+      note("end", attempt(record));
     }
-    const std::int64_t state = (lane.state().value_or(0) * 31 + sequence + 1) % 1'000'000'007;
-    lane.state() = state;
-    lane.forward(
-        {.key = record.key, .value = std::to_string(sequence) + " " + std::to_string(state)});
-    note("end", attempt);
     return Outcome::ok();
   }
 
  private:
+  static std::int64_t sequence_of(const Message& record) {
+    std::int64_t sequence = 0;
+    std::istringstream(record.value) >> sequence;
+    return sequence;
+  }
+  Outcome call(const Message& record) const {
+    std::string sequence;
+    std::string gate;
+    std::istringstream(record.value) >> sequence >> gate;
+    while (!gate.empty() && exists(gate)) {
+      internal::pause_for(std::chrono::milliseconds(10));
+    }
+    if (exists("down") || exists("down-" + record.key)) {
+      return Outcome::retry({Errc::kIo, "the dependency is down"});
+    }
+    return troubles_ == Troubles::kMet ? meet_trouble(record.value) : Outcome::ok();
+  }
+  void note_call(std::span<const Message> batch) const {
+    if (exists("calls")) {
+      const std::string line =
+          name_ + " " + batch.front().key + " " + std::to_string(sequence_of(batch.front())) + " " +
+          std::to_string(batch.size()) + " " + std::to_string(system_clock().now()) + "\n";
+      std::ofstream(folder_ / "calls", std::ios::app) << line;
+    }
+  }
   bool exists(const std::string& file) const { return std::filesystem::exists(folder_ / file); }
   // A single write in append mode, so the journal orders the events of all instances.
   void note(const std::string& event, const std::string& attempt) const {
@@ -79,6 +142,7 @@ class Handler {
 
   std::filesystem::path folder_;
   std::string name_;
+  Troubles troubles_;
 };
 
 std::string take(Settings& settings, const std::string& name) {
@@ -92,7 +156,8 @@ Result<std::unique_ptr<HttpEndpoint>> serve(HttpPages pages) {
   return endpoint;
 }
 
-Status run_processor(Backend& log, const SessionProcessorOptions& options, const Handler& handler) {
+template <class F>
+Status run_processor(Backend& log, const SessionProcessorOptions& options, const F& handler) {
   WEIR_TRY_ASSIGN(
       const auto processor,
       SessionProcessor::open(
@@ -148,8 +213,19 @@ Result<std::unique_ptr<Backend>> open_log(const std::string& location,
   return log;
 }
 
+template <class F>
+Topology topology_of(const std::string& id, const SessionProcessorOptions& options,
+                     const F& handler) {
+  StreamBuilder builder;
+  builder.from(Text::named(id + ".in"))
+      .in_lanes(Lanes<std::string, std::string, std::int64_t>{"lanes"}, options, handler)
+      .to(Text::named(id + ".out"));
+  return std::move(builder).build();
+}
+
 // The settings are an application's, the session.* settings, `default.api.timeout.ms`, `kind`
-// (processor, lanes or served-lanes) and a processor's `assignor`.
+// (processor, lanes or served-lanes) and a processor's `assignor`, `transaction` (bulk) and
+// `audits`: another group's input, which it reads without troubles.
 Status run(const std::vector<std::string>& arguments) {
   Settings settings;
   Settings of_sessions;
@@ -160,26 +236,38 @@ Status run(const std::vector<std::string>& arguments) {
   }
   const std::string kind = take(settings, "kind");
   const std::string assignor = take(settings, "assignor");
+  const bool is_bulk = take(settings, "transaction") == "bulk";
+  const std::string audited = take(settings, "audits");
   const std::string timeout_ms = take(settings, "default.api.timeout.ms");
   WEIR_TRY_ASSIGN(const AppOptions app, AppOptions::parse(settings));
   SessionProcessorOptions options;
   WEIR_TRY_ASSIGN(options.lanes, parse_session_options(of_sessions));
   crash_file() = std::filesystem::path(arguments.at(2)) / ("crash-" + arguments.at(3));
   WEIR_TRY_ASSIGN(const auto log, open_log(arguments.at(1), timeout_ms));
-  const Handler handler(arguments.at(2), arguments.at(3));
+  const Handler batches(arguments.at(2), arguments.at(3),
+                        audited.empty() ? Troubles::kMet : Troubles::kIgnored);
+  const auto singly = [&batches](const Message& record, auto& lane) -> Outcome {
+    return batches(std::span<const Message>(&record, 1), lane);
+  };
+  const bool takes_batches = options.lanes.batch_records_max > 1;
   if (kind == "processor") {
     options = processor_options(app, options.lanes);
     if (!assignor.empty()) {
       options.member->assignors = {assignor};
     }
-    return run_processor(*log, options, handler);
+    if (is_bulk) {
+      options.transaction = SessionTransaction::kBulk;
+    }
+    if (!audited.empty()) {
+      options.topics = {audited};
+    }
+    return takes_batches ? run_processor(*log, options, batches)
+                         : run_processor(*log, options, singly);
   }
-  StreamBuilder builder;
-  builder.from(Text::named(app.application_id + ".in"))
-      .in_lanes(Lanes<std::string, std::string, std::int64_t>{"lanes"}, options, handler)
-      .to(Text::named(app.application_id + ".out"));
-  return kind == "lanes" ? run_until_signal(std::move(builder).build(), app, *log)
-                         : serve_application(std::move(builder).build(), app, *log);
+  Topology topology = takes_batches ? topology_of(app.application_id, options, batches)
+                                    : topology_of(app.application_id, options, singly);
+  return kind == "lanes" ? run_until_signal(std::move(topology), app, *log)
+                         : serve_application(std::move(topology), app, *log);
 }
 
 }  // namespace

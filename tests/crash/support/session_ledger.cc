@@ -20,11 +20,12 @@ void SessionLedger::read_new(
   for (std::int32_t i = 0; i < description->partitions; ++i) {
     const TopicPartition partition{topic, PartitionId(i)};
     const PartitionOffsets at = log.admin().offsets(partition).value();
-    const Offset end = is_exactly_once_ ? at.last_stable : at.high_watermark;
+    const bool reads_committed = is_exactly_once_ || topic == kTalkLetters;
+    const Offset end = reads_committed ? at.last_stable : at.high_watermark;
     Offset& position = positions_.emplace(partition, Offset(0)).first->second;
     EXPECT_LE(position, end) << partition.to_string() << " lost what was durable";
     const std::unique_ptr<RecordSource> source =
-        std::move(log.make_source({.read_committed = is_exactly_once_})).value();
+        std::move(log.make_source({.read_committed = reads_committed})).value();
     ASSERT_TRUE(source->assign({partition}).ok());
     ASSERT_TRUE(source->seek(0, position).ok());
     while (source->position(0) < end) {
@@ -42,8 +43,12 @@ void SessionLedger::read_new(
 }
 
 std::int64_t SessionLedger::behind(const std::string& name, const Session& session,
-                                   std::int64_t number) {
-  for (++number; session.dead.contains(number) && is_hopeless(name, number); ++number) {
+                                   std::int64_t number) const {
+  // A dead letter waits for its commit, which only exactly-once answers do too.
+  const auto is_given_up = [&] {
+    return number <= session.sent && (!is_exactly_once_ || session.dead.contains(number));
+  };
+  for (++number; is_given_up() && is_hopeless(name, number); ++number) {
   }
   return number;
 }
@@ -67,8 +72,10 @@ void SessionLedger::take_answer(const std::string& name, std::int64_t number, st
     return;
   }
   ++answers_;
-  const auto dead = static_cast<std::int64_t>(
-      std::distance(session.dead.begin(), session.dead.lower_bound(number)));
+  std::int64_t dead = 0;
+  for (std::int64_t earlier = 1; earlier < number; ++earlier) {
+    dead += is_hopeless(name, earlier) ? 1 : 0;
+  }
   EXPECT_EQ(count, number - dead) << name << " has a wrong count at message " << number;
   session.seen = number;
 }
@@ -90,7 +97,7 @@ void SessionLedger::check_after_crash(Backend& log) {
     const std::int64_t number = Words(record.value.view()).number();
     EXPECT_TRUE(is_hopeless(name, number)) << name << " gave up message " << number;
     const bool is_new = sessions_[name].dead.insert(number).second;
-    EXPECT_TRUE(is_new || !is_exactly_once_) << name << " has two dead letters " << number;
+    EXPECT_TRUE(is_new) << name << " has two dead letters " << number;
     ++letters_;
   });
   read_new(log, kAnswers, [this](std::int32_t /*partition*/, const RecordView& record) {
@@ -115,7 +122,9 @@ void SessionLedger::check_committed(Backend& log) {
     for (; before < at.offset.value() && !::testing::Test::HasFailure(); ++before) {
       const Sent& message = sent[static_cast<std::size_t>(before)];
       Session& session = sessions_[message.session];
-      EXPECT_TRUE(session.seen >= message.number || session.dead.contains(message.number))
+      EXPECT_TRUE(is_hopeless(message.session, message.number)
+                      ? session.dead.contains(message.number)
+                      : session.seen >= message.number)
           << "offset " << before << " of " << partition.to_string()
           << " is committed, but nothing came of message " << message.number << " of "
           << message.session;

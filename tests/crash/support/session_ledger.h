@@ -16,8 +16,8 @@ enum class Guarantee { kAtLeastOnce, kExactlyOnce };
 // What is known of the sessions between crashes, and the checker: per
 // session no inversion and no skip; an answer is repeated only behind a restart, in order, and
 // never below what was committed before it; the count in the state is exact; everything below a
-// committed offset has its answer or its dead letter. Exactly once, as a reader with read_committed
-// sees it, nothing is repeated at all. Reports by gtest.
+// committed offset has its answer or its only dead letter. Exactly once, as a reader with
+// read_committed sees it, nothing is repeated at all. Reports by gtest.
 class SessionLedger {
  public:
   explicit SessionLedger(Guarantee guarantee)
@@ -52,7 +52,7 @@ class SessionLedger {
   void take_answer(const std::string& name, std::int64_t number, std::int64_t count);
   void check_committed(Backend& log);
   // The first number behind `number` that can succeed.
-  static std::int64_t behind(const std::string& name, const Session& session, std::int64_t number);
+  std::int64_t behind(const std::string& name, const Session& session, std::int64_t number) const;
 
   const bool is_exactly_once_;
   std::map<TopicPartition, Offset> positions_;

@@ -104,9 +104,11 @@ class StepBuilder {
 
  private:
   void write_results(const Numbers& stream, const char* prefix) const {
+    const bool changes = program_.changes_results && number_ == scenario_.steps.size();
     stream
-        .map([number = number_, prefix](const std::string& key, Number value) {
-          return Pair(fmt::format("{} {}{}", number, prefix, key), value);
+        .map([number = number_, prefix, changes](const std::string& key, Number value) {
+          return Pair(fmt::format("{} {}{}", number, prefix, key),
+                      changes ? changed_result(value) : value);
         })
         .to(NumberTopic::named(scenario_.results_topic()));
   }

@@ -12,7 +12,7 @@
 
 namespace weir::test::event_time {
 
-// A version of a scenario's program. All versions give the same results, apart from copies.
+// A version of a scenario's program. Apart from copies and changes, all give the same results.
 struct Program {
   bool omits_pre_aggregation = false;
   bool has_filters = false;      // a filter that passes everything precedes each step
@@ -23,7 +23,11 @@ struct Program {
   bool shares_lanes_input = false;
   // The event time of an input's value. Empty if records keep their timestamps.
   std::function<Timestamp(std::int64_t)> time_of = {};
+  bool changes_results = false;  // the last step writes changed_result() of its values
 };
+inline std::int64_t changed_result(std::int64_t value) {
+  return value % 3 == 0 ? value + 5'000'000 : value;
+}
 inline constexpr const char* kExtraStore = "extra";
 inline constexpr const char* kCopyPrefix = "copy of ";  // precedes the key
 

@@ -127,6 +127,9 @@ struct AppOptions {
   /// `weir.memory.max.bytes`: the `MemoryBudget` of the whole process while the application exists.
   /// With 0, it is half of the memory that the process may use.
   std::int64_t memory_max_bytes = 0;
+  /// Settings such as `session.workers.max`, which override the options of every `in_lanes()`.
+  /// `parse()` fills them. A topology without lanes refuses them.
+  std::map<std::string, std::string> session_settings = {};
 
   /// Reads settings that are given by their text names.
   ///
@@ -151,6 +154,8 @@ struct Environment {
   /// Set it to false if the state directory is discarded after the run. The stores of tasks are
   /// then written to it only to free memory.
   bool keeps_state = true;
+  /// Set it to false if the caller reports the dead letters of lanes. No warning is then logged.
+  bool logs_dead_letters = true;
 };
 
 /// The states of an application, which are those of Kafka Streams.
@@ -225,13 +230,18 @@ class App {
   ///
   /// Errors: `kTimedOut`, or that of the last commit.
   Status stop(Duration deadline);
+  /// Returns a deadline for `stop()` that allows the handlers of lanes
+  /// `session.rebalance.drain.max.ms`. It is zero without lanes.
+  Duration hand_over_max() const;
 
-  /// Returns a watch for the records that are in the input topics now.
+  /// Returns a watch for the records that are in the input topics now. It leaves out the records
+  /// behind another producer's open transaction, with a warning.
   ///
   /// Errors: those of `Admin::offsets()`.
   Result<std::unique_ptr<DrainWatch>> watch_drain();
-  /// Does the same as `watch_drain()`, and also closes the windows and joins that are still open. It
-  /// makes progress while `DrainWatch::done()` is polled.
+  /// Does the same as `watch_drain()`, and also closes the windows and joins that are still open. If
+  /// there are such operators, it first waits for open transactions in the input. It makes progress
+  /// while `DrainWatch::done()` is polled.
   ///
   /// Errors: also `kUnsupported` while other instances are running.
   Result<std::unique_ptr<DrainWatch>> finish_input();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/input_use.h>
 #include <weir/operators/task_time.h>
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/result.h>
@@ -74,6 +75,8 @@ struct ApplicationPlan {
   /// The number of tasks among which each input topic is divided. The topic may have grown to a
   /// multiple of it.
   std::map<std::string, std::int32_t> input_tasks = {};
+  /// What depends on each input topic. It is empty if version 0.5 or earlier recorded the plan.
+  std::map<std::string, InputUse> input_uses = {};
 
   /// Returns the changelog and repartition topics, which only this application uses, sorted by
   /// name.

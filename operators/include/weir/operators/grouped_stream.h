@@ -37,7 +37,8 @@ RepartitionFactories repartition_factories() {
           },
           .source = make_factory<SourceFactory<K, V>>(),
           .layout = {layout_of<K>(), layout_of<V>()},
-          .handover = handover_factory<K, V>()};
+          .handover = handover_factory<K, V>(),
+          .has_optional_field = kIsOptional<K> || kIsOptional<V>};
 }
 
 }  // namespace internal

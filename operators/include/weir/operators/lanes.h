@@ -4,6 +4,7 @@
 #include <weir/operators/internal/lane_clock.h>
 #include <weir/operators/internal/lane_timers.h>
 #include <weir/operators/internal/nodes.h>
+#include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/traits.h>
 #include <weir/operators/lane_collections.h>
 #include <weir/operators/processor.h>
@@ -15,10 +16,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 /// @file
 /// Lanes, which process the records of each key in order and different keys concurrently.
@@ -126,6 +129,12 @@ class LaneContext {
   /// Returns whether the handler should return soon, because the attempt has timed out
   /// (`session.handler.timeout.ms`) or the application is closing.
   bool is_stop_requested() const { return session_.is_stop_requested(); }
+  /// Returns whether a later record of the session waits. It can become true while the handler
+  /// runs.
+  bool has_newer_record() const { return session_.has_newer_record(); }
+  /// Returns whether the record is history that `--replay` or `run_replay()` processes again. The
+  /// handler should then leave out calls that have effects.
+  bool is_replay() const { return record_.is_replay; }
   /// Returns the context for waiting and for the stop token.
   ///
   /// Requires: The handler returns a SessionTask.
@@ -141,6 +150,7 @@ class LaneContext {
   Status load(internal::LaneTimerUse timers = internal::LaneTimerUse::kNone) {
     timers_ = timers;
     if constexpr (kHasState) {
+      session_.use_value_type(kStateName, &internal::layout_of<State>);
       WEIR_TRY_ASSIGN(const NullableBytes bytes, session_.get(kStateName));
       if (!bytes.is_null()) {
         loaded_ = bytes.to_owned();
@@ -190,9 +200,18 @@ class LaneContext {
 
 namespace internal {
 
+template <class F, class K, class V, class Context>
+concept TakesLaneBatch = !std::invocable<const F&, const Record<K, V>&, Context&>;
+
+// What the handler receives: one record, or a batch that converts to a span.
+template <class F, class K, class V, class Context>
+using LaneInput =
+    std::conditional_t<TakesLaneBatch<F, K, V, Context>, std::vector<Record<K, V>>, Record<K, V>>;
+
 template <class F, class K, class V, class Context, class Returned>
 concept ReturnsFromLane =
-    std::same_as<std::invoke_result_t<const F&, const Record<K, V>&, Context&>, Returned>;
+    std::same_as<std::invoke_result_t<const F&, const LaneInput<F, K, V, Context>&, Context&>,
+                 Returned>;
 
 // Called by several threads at once, for different sessions, and therefore as const.
 template <class F, class K, class V, class KOut, class VOut, class State>
@@ -201,7 +220,8 @@ concept LaneHandler =
     (expect(ReturnsFromLane<F, K, V, LaneContext<KOut, VOut, State>, Outcome> ||
                 ReturnsFromLane<F, K, V, LaneContext<KOut, VOut, State>, SessionTask>,
             "the handler is not mutable, takes (const Record<K, V>&, LaneContext<KOut, VOut, "
-            "State>&) and returns Outcome or SessionTask"));
+            "State>&) and returns Outcome or SessionTask; for batches, it takes a "
+            "std::span<const Record<K, V>>"));
 
 class AppCore;
 class LanesRuntime;
@@ -215,6 +235,8 @@ struct LanesStage {
   SessionProcessorOptions options;
   SessionHandler handler;  // exactly one of the two handlers is set
   AsyncSessionHandler async_handler;
+  bool takes_batches = false;
+  bool is_replay = false;
   bool accepts_null_key = false;
   bool accepts_null_value = false;
   std::string_view state_serde;  // empty: no state
@@ -254,6 +276,41 @@ Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed,
   return Outcome::ok();
 }
 
+// The batch ends before a record that cannot be decoded or that follows a timer.
+template <class K, class V, class Context>
+Outcome begin_typed_attempt(Context& lane, std::optional<std::vector<Record<K, V>>>& batch,
+                            LaneTimerUse timers) {
+  std::optional<Record<K, V>> first;
+  if (Outcome outcome = begin_typed_attempt(lane, first, timers); !first.has_value()) {
+    return outcome;
+  }
+  SessionContext& session = lane.session();
+  Result<Timestamp> end =
+      timers == LaneTimerUse::kNone ? Result<Timestamp>(INT64_MAX) : first_lane_timer(session);
+  if (!end.ok()) {
+    return refused(std::move(end).error());
+  }
+  batch.emplace().push_back(*std::move(first));
+  for (const RecordView* read : session.waiting()) {
+    const SessionRecord next{lane.attempt().partition, *read, lane.attempt().session, 1, {}, {}};
+    Result<K> key = session.key_as<K>(next);
+    Result<V> value = session.value_as<V>(next);
+    if (SessionContext::is_serde_failure(key) || SessionContext::is_serde_failure(value)) {
+      batch.reset();  // the attempt is void, so the handler must not make its call
+      return Outcome::retry(key.ok() ? std::move(value).error() : std::move(key).error());
+    }
+    if (!key.ok() || !value.ok() || read->timestamp >= *end) {
+      break;
+    }
+    batch->push_back({.key = std::move(key).value(),
+                      .value = std::move(value).value(),
+                      .timestamp = read->timestamp,
+                      .headers = Headers(read->headers)});
+  }
+  session.take_waiting(batch->size() - 1);
+  return Outcome::ok();
+}
+
 template <class Context>
 Outcome end_typed_attempt(Context& lane, Outcome outcome) {
   if (outcome.kind == Outcome::Kind::kOk) {
@@ -268,7 +325,7 @@ template <class K, class V, class Context, class F>
 SessionTask run_typed_coroutine(const F& handler, const SessionRecord& record,
                                 AsyncSessionContext& session, LaneTimerUse timers) {
   Context lane(record, session);
-  std::optional<Record<K, V>> typed;
+  std::optional<LaneInput<F, K, V, Context>> typed;
   Outcome outcome = begin_typed_attempt(lane, typed, timers);
   if (typed.has_value()) {
     outcome = co_await handler(std::as_const(*typed), lane);
@@ -277,6 +334,17 @@ SessionTask run_typed_coroutine(const F& handler, const SessionRecord& record,
 }
 
 }  // namespace internal
+
+/// Returns an entry of `SessionProcessorOptions::upgrades`. If the recorded type of the value `name`
+/// is `Old`, `SessionProcessor::open()` converts it in every session, or in none if any fails.
+///
+/// `function` takes an `Old` and returns a `New` or a `Result<New>`. It may be called more than
+/// once for a value. The group's other processors must be stopped.
+template <class Old, class New, std::invocable<const Old&> F>
+std::shared_ptr<const internal::StateUpgrade> session_upgrade(std::string_view name, F function) {
+  return std::make_shared<const internal::StateUpgrade>(
+      internal::declare_upgrade<Old, New>(name, std::move(function)));
+}
 
 /// Adapts a handler of `Stream::in_lanes()` for `SessionProcessor::open()` or, if it is a
 /// coroutine, for `open_async_sessions()`.
@@ -297,7 +365,7 @@ auto typed_session_handler(F handler,
     return SessionHandler([handler = std::move(handler), timers](const SessionRecord& record,
                                                                  SessionContext& session) {
       Context lane(record, session);
-      std::optional<Record<K, V>> typed;
+      std::optional<internal::LaneInput<F, K, V, Context>> typed;
       Outcome outcome = internal::begin_typed_attempt(lane, typed, timers);
       if (typed.has_value()) {
         outcome = handler(*std::move(typed), lane);
@@ -329,6 +397,7 @@ std::shared_ptr<LanesStage> make_lanes_stage(SessionProcessorOptions options, F 
   } else {
     stage->async_handler = std::move(adapted);
   }
+  stage->takes_batches = TakesLaneBatch<F, K, V, LaneContext<KOut, VOut, State>>;
   stage->accepts_null_key = kIsOptional<K>;
   stage->accepts_null_value = kIsOptional<V>;
   if constexpr (!std::is_void_v<State>) {

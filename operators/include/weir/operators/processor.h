@@ -401,8 +401,8 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
       return;
     }
     const Timestamp time = core_.has_timers() ? core_.site().task.time_of(flow) : kNoTimestamp;
-    if (core_.has_timers()) {
-      core_.advance_time(time, flow);
+    if (core_.has_timers() && !core_.advance_before_record(time, flow)) {
+      return;
     }
     core_.run(flow, [&] {
       processor_->process(

@@ -335,6 +335,9 @@ class Stream {
   /// with a null key are dropped and counted. Downstream operators read the forwarded records from
   /// an internal topic.
   ///
+  /// A handler that takes a `std::span<const Record<K, V>>` receives a session's waiting records in
+  /// one call.
+  ///
   /// `options` configures the session processor, except for the fields that the topology
   /// determines: `group`, `topics`, `outputs`, `extractor` and `has_state`.
   ///
@@ -404,7 +407,8 @@ class Stream {
     };
     const internal::NodeId sink = handle_.plan->add_dynamic_sink(
         internal::function_name<F>(), handle_.node,
-        internal::make_factory<internal::DynamicSinkFactory<K, V>>(std::move(chooser)));
+        internal::make_factory<internal::DynamicSinkFactory<K, V>>(std::move(chooser)),
+        internal::topic_types<K, V>());
     rename({handle_.plan, sink}, name);
   }
 

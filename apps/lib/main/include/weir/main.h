@@ -64,6 +64,15 @@ struct FileRun {
     Timestamp timestamp = kNoTimestamp;  ///< The timestamp.
   };
 
+  /// A record that lanes gave up, or that an error policy sent to the dead-letter topic.
+  struct DeadLetter {
+    std::string origin;  ///< `FILE:LINE` of its row; empty if it cannot be traced to one.
+    std::string reason;  ///< Why it was given up, such as `permanent` or `quarantined`.
+    std::string error;   ///< The message of its last failure.
+    std::optional<std::string> key;    ///< The serialized key; `std::nullopt` if it is null.
+    std::optional<std::string> value;  ///< The serialized value; `std::nullopt` if it is null.
+  };
+
   /// Returns the records of an output topic. Null keys and values are `std::nullopt`.
   ///
   /// Requires: The topology writes the topic with these types.
@@ -83,10 +92,12 @@ struct FileRun {
   /// The records of each output topic. For a stream, they are ordered by timestamp and then by key.
   /// For a table, they are its final rows, ordered by key.
   std::map<std::string, std::vector<Output>, std::less<>> outputs;
-  /// The number of dropped records by reason, such as `late` or `null_key`.
+  /// The number of dropped records by reason, such as `late`, `null_key` or `dead_letter`.
   std::map<std::string, std::uint64_t> dropped;
   /// The number of timers that were still pending at the end, by the name of their store.
   std::map<std::string, std::uint64_t> unfired_timers = {};
+  /// The dead letters, in the order of their rows. `dropped` counts them too.
+  std::vector<DeadLetter> dead_letters = {};
 
  private:
   template <class Optional>

@@ -5,6 +5,7 @@
 #include <weir/operators/internal/late_records.h>
 #include <weir/operators/internal/operator_clock.h>
 #include <weir/operators/internal/traits.h>
+#include <weir/operators/internal/work_timer.h>
 #include <weir/operators/record_context.h>
 #include <weir/runtime/metrics.h>
 #include <weir/runtime/record.h>
@@ -105,7 +106,12 @@ struct TaskPlace {
   PartitionId partition{0};
   std::int32_t partitions = 1;  // 1 for a task without stores
   KeySamples* keys = nullptr;
+  std::string_view group = {};  // empty: the task is not run by an application
 };
+
+// The last headers of a task's dead-letter record. The second is present if the task stopped.
+inline constexpr std::string_view kTaskLetterGroup = "__weir.dlq.group";
+inline constexpr std::string_view kTaskLetterStopped = "__weir.dlq.stopped";
 
 // What a task's nodes share: the first error, error policies, counters.
 class TaskContext {
@@ -118,11 +124,23 @@ class TaskContext {
   void pause(Error outage);
   // Returns, once, the error of pause().
   Status take_outage() { return std::exchange(outage_, Status()); }
-  bool is_paused() const { return !outage_.ok(); }
+  // Likewise ends the run before the present record, which comes again after a paused release.
+  void defer_record() { stops_run_ = defers_record_ = true; }
+  bool take_deferral() { return std::exchange(defers_record_, false); }
+  bool is_paused() const { return !outage_.ok() || defers_record_; }
   // Ends the run of records that is under way behind the present one.
   void interrupt() { stops_run_ = true; }
-  // What a loop over a run looks at: failed or interrupted.
+  // Failed or interrupted.
   bool stops_run() const { return stops_run_; }
+  // What a loop over a run asks before each record. A run that takes too long is interrupted.
+  bool stops_before(std::size_t record) {
+    if (record != 0 && timer_.step()) [[unlikely]] {
+      stops_run_ = true;
+    }
+    return stops_run_;
+  }
+  // Times what the task does before it returns to its thread.
+  WorkTimer& timer() { return timer_; }
   // Records that are processed now may have been processed by a life that crashed. What it
   // forwarded is not known here, so no delete is needless.
   void set_catching_up(bool catching_up) { is_catching_up_ = catching_up; }
@@ -236,7 +254,9 @@ class TaskContext {
   RepartitionValues repartition_values_ = RepartitionValues::kEncoded;
   SinkBuffer* dead_letters_ = nullptr;
   SinkBuffer* fatal_letters_ = nullptr;
+  WorkTimer timer_;
   bool failed_ = false;
+  bool defers_record_ = false;
   bool stops_run_ = false;
   bool is_catching_up_ = false;
   bool exposes_aborted_output_ = false;
@@ -513,7 +533,10 @@ class NodeFactory {
   // Whether the node uses of a value only whether it is null.
   virtual bool only_counts() const { return false; }
   // Of a sink to a user's topic: calls prepare_output() of its serdes.
-  virtual Status prepare_output(const SerdeEnvironment& /*serdes*/) const { return {}; }
+  virtual Status prepare_output(const SerdeEnvironment& /*serdes*/,
+                                std::string_view /*topic*/) const {
+    return {};
+  }
   // Of a source; empty if records keep their timestamps.
   virtual TimestampExtractor timestamp_extractor() const { return {}; }
 };

@@ -47,6 +47,10 @@ class KeyedCore : public Node {
   }
 
  protected:
+  // The time up to which timers are due at this event time.
+  Timestamp timer_time(Timestamp time) const {
+    return time < options_.grace_ms ? kNoTimestamp : time - options_.grace_ms;
+  }
   KeyedCore(const NodeSlot& slot, Wiring& wiring, const KeyedOptions& options);
 
   virtual void on_timer(ByteView key, Timestamp time) = 0;

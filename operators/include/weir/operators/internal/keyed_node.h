@@ -71,7 +71,9 @@ class KeyedNode final : public KeyedCore {
   template <class Call>
   void process(const Key& key, Flow& flow, Call&& call) {
     const Timestamp time = task().time_of(flow);
-    advance_time(time, flow);
+    if (!core_.advance_before_record(timer_time(time), flow)) {
+      return;
+    }
     core_.run(flow, [&] {
       key_bytes_.clear();
       Serde<Key>::write(key, key_bytes_);

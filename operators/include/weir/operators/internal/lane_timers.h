@@ -17,6 +17,8 @@ inline constexpr std::string_view kLaneWakeHeader = "weir.timer";
 // the session's state.
 Status set_lane_timer(SessionContext& session, Timestamp time);
 Status cancel_lane_timer(SessionContext& session, Timestamp time);
+// INT64_MAX if the session has no timer.
+Result<Timestamp> first_lane_timer(SessionContext& session);
 
 // These run `on_timer` for the session's due timers, and then `handler` unless the record only
 // wakes the session. `on_timer` receives a record with the key and the timer's time.

@@ -81,7 +81,8 @@ class ParsedSourceReader final : public SourceEntry {
   void forget_records() override { parsed_.clear(); }
 
   void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override {
-    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
+         ++progress) {
       consume_one(records[progress], flow);
     }
   }

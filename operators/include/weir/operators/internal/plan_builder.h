@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/erased.h>
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/store_handles.h>
 #include <weir/runtime/result.h>
@@ -120,16 +121,36 @@ struct SourceDeclaration {
   RecordProbe probe = {};
 };
 
+// The serdes whose bytes in a user's topic differ from those in a store, as by a schema id. The
+// others are null.
+struct ContextSerdes {
+  SerdeFactory key = nullptr;
+  SerdeFactory value = nullptr;
+};
+
+template <class T>
+SerdeFactory context_serde_factory() {
+  if constexpr (kHasContextSerde<T>) {
+    return serde_factory<PlainOf<T>>();
+  } else {
+    return nullptr;
+  }
+}
+
 // The types of a user's topic.
 struct TopicTypes {
   TypeInfo key = {};
   TypeInfo value = {};
   RecordLayout layout = {};
+  ContextSerdes context_serdes = {};
 };
 
 template <class K, class V>
 TopicTypes topic_types() {
-  return {type_info<K>(), type_info<V>(), {layout_of<K>(), layout_of<V>()}};
+  return {type_info<K>(),
+          type_info<V>(),
+          {layout_of<K>(), layout_of<V>()},
+          {context_serde_factory<K>(), context_serde_factory<V>()}};
 }
 
 // The two ends of a repartition topic.
@@ -138,7 +159,8 @@ struct RepartitionFactories {
   std::function<FactoryPtr(std::string topic)> make_sink;
   FactoryPtr source;
   RecordLayout layout = {};
-  FactoryPtr handover = {};  // replaces both ends within one task; null if nothing can
+  FactoryPtr handover = {};        // replaces both ends within one task; null if nothing can
+  bool has_optional_field = true;  // a null key or value may be dropped
 };
 
 // Whether the results of a node depend on the order of its input.
@@ -165,7 +187,7 @@ class PlanBuilder {
   NodeId add_processor(std::string_view prefix, std::vector<NodeId> parents, FactoryPtr factory);
   NodeId add_sink(std::string_view topic, NodeId parent, FactoryPtr factory, TopicTypes types = {});
   // Topics chosen by record; `chooser` is what describe() calls it.
-  NodeId add_dynamic_sink(std::string chooser, NodeId parent, FactoryPtr factory);
+  NodeId add_dynamic_sink(std::string chooser, NodeId parent, FactoryPtr factory, TopicTypes types);
   // `name` empty: generated. `partitions` 0: follows from the sources. Returns the new source.
   NodeId add_repartition(std::string_view name, std::int32_t partitions, NodeId parent,
                          const RepartitionFactories& factories);

@@ -201,7 +201,8 @@ class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
   void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override {
     flow.has_key_bytes = true;
     RowPrefetcher rows(store_, records, RowPrefetcher::kEntriesOnly);
-    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
+         ++progress) {
       rows.advance();
       consume_one(records[progress], flow);
     }

@@ -107,6 +107,9 @@ class ProcessorCore {
   bool has_timers() const { return timers_ != nullptr; }
   // As in Node, for the event-time timers. Requires: no function of the processor is running.
   void advance_time(Timestamp time, const Flow& flow);
+  // The same before a record. Returns false if the timers need several commits; the record must then
+  // have no effect, because it comes again.
+  [[nodiscard]] bool advance_before_record(Timestamp time, const Flow& flow);
   Timestamp closing_time();
   Timestamp next_release_time() const;
 

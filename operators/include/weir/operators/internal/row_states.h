@@ -8,6 +8,7 @@
 namespace weir::internal {
 
 inline constexpr std::string_view kRowStatesSuffix = "-columns";
+inline constexpr std::string_view kDistinctValuesSuffix = "-distinct";
 
 // The column states (column_states.h) of each row of an aggregation. They have a store of their
 // own, so that queries, joins and the changelog of the first store see only the user's type.

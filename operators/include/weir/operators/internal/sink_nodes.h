@@ -158,10 +158,10 @@ class SinkFactory final : public NodeFactory {
     attach<K, V>(slot, wiring, *node);
     return node;
   }
-  Status prepare_output(const SerdeEnvironment& serdes) const override {
+  Status prepare_output(const SerdeEnvironment& serdes, std::string_view topic) const override {
     SerdeContexts contexts(&serdes);
-    WEIR_TRY(prepare_field<PlainOf<K>>(contexts.of<K>(topic_, RecordSide::kKey)));
-    return prepare_field<PlainOf<V>>(contexts.of<V>(topic_, RecordSide::kValue));
+    WEIR_TRY(prepare_field<PlainOf<K>>(contexts.of<K>(topic, RecordSide::kKey)));
+    return prepare_field<PlainOf<V>>(contexts.of<V>(topic, RecordSide::kValue));
   }
 
  private:

@@ -97,7 +97,8 @@ class SourceReader : public SourceEntry {
       emitter_.forward_run(*raw, records, flow, progress, site_.task);
       return;
     }
-    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
+         ++progress) {
       consume_one(records[progress], nullptr, flow);
     }
   }

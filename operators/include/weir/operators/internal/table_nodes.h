@@ -405,7 +405,8 @@ class ChangeSourceNode final : public EmittingNode<K, Change<V>>, public SourceE
 
   void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override {
     flow.has_key_bytes = true;
-    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
+         ++progress) {
       begin_record(records[progress], flow);
       flow.key_bytes = records[progress].key;
       std::optional<K> key;

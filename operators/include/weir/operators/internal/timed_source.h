@@ -141,7 +141,8 @@ class TimedSourceReader final : public SourceReader<K, V> {
     } else if (RawReceiver* raw = this->raw_receiver(); raw != nullptr && raw->keeps_bytes()) {
       consume_raw(*raw, records, flow, progress);
     } else {
-      for (progress = 0; progress < records.size() && !this->site_.task.stops_run(); ++progress) {
+      for (progress = 0; progress < records.size() && !this->site_.task.stops_before(progress);
+           ++progress) {
         // A task that merges or holds its inputs has read these records long ago.
         constexpr std::size_t kAhead = 4;
         decoded_.prefetch(kAhead);

@@ -20,28 +20,39 @@ struct UserTopic {
   bool has_payload_time = false;       // an input whose records are ordered by a timestamp function
   RecordProbe probe = {};              // of an input
   bool has_own_time_function = false;  // the probe calls a function of the program
+  bool is_untimed = false;             // an input that is read before all others
+  ContextSerdes context_serdes = {};   // of an output
 };
 
 // The topics that a topology names, without its internal ones, and what a run on files must know.
 struct UserTopics {
   std::map<std::string, UserTopic> inputs;
   std::map<std::string, UserTopic> outputs;
-  bool chooses_topics = false;  // it also writes to topics that depend on the record
+  // Of the topics that it chooses by record. What its writers disagree on is empty.
+  std::optional<UserTopic> chosen_outputs;
   bool has_stores = false;
   // Results depend on the order between input partitions, and any partition count will do.
   bool merges_partitions = false;
   std::string time_zone;                  // of a calendar window; empty if there is none
   std::vector<std::string> timer_stores;  // those of the program's own timers
+  bool has_indirect_lanes = false;        // some lanes read a topic that the topology writes
 };
 
 UserTopics user_topics(const Topology& topology);
 
+// A copy that reads and writes other topics. `names` has them by the names in the program.
+// Errors: kInvalidArgument if it has no such topic, or if two topics would get one name.
+Result<Topology> with_renamed_topics(const Topology& topology,
+                                     const std::map<std::string, std::string>& names);
+
 // The inputs that a task reads together with a repartition topic of a given size, and that size.
 std::map<std::string, std::int32_t> copartitioned_inputs(const Topology& topology);
 
-// For a topic `input` of one partition in time order: the topology in which each repartition that
+// For a topic `input` of one partition: the topology in which each repartition that
 // follows only stateless operators is a call within the task. It has the same results. Returns
 // nullopt if there is no such repartition, or if tasks could matter to an operator.
-std::optional<Topology> with_handovers(const Topology& topology, const std::string& input);
+// Unless `is_sorted`, it requires that no error policy skips records.
+std::optional<Topology> with_handovers(const Topology& topology, const std::string& input,
+                                       bool is_sorted);
 
 }  // namespace weir::internal

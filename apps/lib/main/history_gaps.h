@@ -1,0 +1,15 @@
+#pragma once
+
+#include "apps/input/notices.h"
+#include "apps/lib/main/history_log.h"
+
+#include <weir/operators/internal/user_topics.h>
+
+namespace weir::main_program {
+
+// Removes the limits of the history, and warns of the input that a live run had or will have, but
+// that a replay cannot read. It reads the compacted topics to find out.
+Status warn_of_gaps(HistoryLog& history, const internal::UserTopics& topics,
+                    const cli::Notices& notices);
+
+}  // namespace weir::main_program

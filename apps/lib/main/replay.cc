@@ -1,0 +1,168 @@
+#include "apps/lib/main/replay.h"
+
+#include "apps/lib/main/history_gaps.h"
+#include "apps/lib/main/time_cut.h"
+#include "apps/lib/main/trial_registry.h"
+
+#include <weir/log/internal/topic_overlay.h>
+#include <weir/main/replay.h>
+#include <weir/operators/internal/lanes_settings.h>
+#include <weir/runtime/internal/temporary_directory.h>
+#include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace weir {
+namespace main_program {
+
+std::vector<std::string> stored_inputs(const internal::UserTopics& topics) {
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : topics.inputs) {
+    if (!topics.outputs.contains(name)) {
+      names.push_back(name);
+    }
+  }
+  return names;
+}
+
+Replay::Replay(Trial trial, internal::ReplayPlan plan, ReplayRequest request)
+    : trial_(std::move(trial)), plan_(std::move(plan)), request_(std::move(request)) {}
+
+Result<std::unique_ptr<Replay>> Replay::prepare(const std::string& directory,
+                                                const Topology& topology, AppOptions options,
+                                                ReplayRequest request) {
+  WEIR_TRY(Status(topology.status()));
+  internal::ReplayPlan plan = internal::plan_replay(topology, options);
+  if (plan.has_lanes && !request.runs_lanes) {
+    return Error(
+        Errc::kInvalidArgument,
+        "the program has lanes, whose handlers would repeat their calls for the whole history; "
+        "let them ask is_replay() before a call that has effects, and pass --run-lanes");
+  }
+  options.schema_registry = make_trial_registry(std::move(options.schema_registry));
+  WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, internal::with_replayed_lanes(topology),
+                                              std::move(options)));
+  WEIR_TRY(check_selection(trial, request.selection));
+  return std::unique_ptr<Replay>(new Replay(std::move(trial), std::move(plan), std::move(request)));
+}
+
+Status Replay::open(Backend& stored, const cli::Notices& notices) {
+  WEIR_TRY_ASSIGN(history_,
+                  HistoryLog::open(stored, stored_inputs(trial_.topics), request_.extent));
+  WEIR_TRY(skip_unneeded_input(stored));
+  WEIR_TRY(warn_of_gaps(*history_, trial_.topics, notices));
+  WEIR_TRY(create_outputs(stored));
+  WEIR_TRY_ASSIGN(log_, log::overlay_topics(*history_, own_));
+  const auto trace =
+      [this](const StoredDeadLetter& letter) -> Result<std::pair<std::int64_t, std::string>> {
+    const TopicPartition source = letter.source.value_or(TopicPartition());
+    const bool is_stored = history_->stored_offsets().contains(source);
+    return std::pair(
+        letter.record.timestamp,
+        is_stored ? fmt::format("{} offset {}", source.to_string(), letter.source_offset) : "");
+  };
+  run_ = std::make_unique<TransientRun>(
+      direct_trial(), *log_, own_,
+      TransientRun::Hooks{trace, [this](const App& app) { report_progress(app); }, true});
+  return {};
+}
+
+// The repartition of a single partition can be a call, as in a run on files.
+Trial Replay::direct_trial() const {
+  Trial direct = trial_;
+  const AppOptions& options = direct.options;
+  const bool skips_records = options.deserialization_exception_handler != "fail" ||
+                             options.processing_exception_handler != "fail" ||
+                             options.production_exception_handler != "fail";
+  if (history_->stored_offsets().size() == 1 && options.num_stream_threads == 1 &&
+      options.dead_letter_topic.empty() && !skips_records) {
+    const std::string& input = history_->stored_offsets().begin()->first.topic;
+    direct.topology =
+        internal::with_handovers(trial_.topology, input, false).value_or(trial_.topology);
+  }
+  return direct;
+}
+
+Status Replay::skip_unneeded_input(Backend& stored) {
+  const Timestamp from = request_.selection.times.from;
+  const std::int64_t lookback_ms = plan_.lookback_ms.value_or(INT64_MAX);
+  if (from <= lookback_ms || !request_.selection.store.empty()) {
+    return {};
+  }
+  for (const auto& [partition, offsets] : history_->stored_offsets()) {
+    if (!trial_.topics.inputs.at(partition.topic).is_untimed) {
+      WEIR_TRY_ASSIGN(const std::optional<Offset> first,
+                      stored.admin().offset_for_time(partition, from - lookback_ms));
+      history_->skip_to(partition,
+                        std::max(first.value_or(offsets.last_stable), offsets.log_start));
+    }
+  }
+  return {};
+}
+
+// A topic that is read again needs the partitions that it has in a live run.
+Status Replay::create_outputs(Backend& stored) {
+  for (const auto& [name, topic] : trial_.topics.outputs) {
+    std::int32_t partitions = 1;
+    if (trial_.topics.inputs.contains(name)) {
+      const Result<TopicDescription> found = stored.admin().describe_topic(name);
+      WEIR_TRY(found.ok() || found.error().code() == Errc::kUnknownTopic ? Status()
+                                                                         : found.status());
+      partitions = found.ok() ? found->partitions : partitions;
+    }
+    own_.admin().add(name, partitions);
+  }
+  return {};
+}
+
+void Replay::report_progress(const App& app) {
+  const MonotonicTime now = system_clock().monotonic();
+  if (!request_.on_progress || now < next_progress_) {
+    return;
+  }
+  next_progress_ = now + std::chrono::milliseconds(200);
+  const std::map<TopicPartition, Offset> committed = app.committed_offsets();
+  const std::shared_ptr<const OffsetRanges> ranges = history_->admin().ranges();
+  std::int64_t done = 0;
+  std::int64_t total = 0;
+  for (const auto& [partition, range] : *ranges) {
+    if (!trial_.topics.inputs.at(partition.topic).is_global) {
+      const auto found = committed.find(partition);
+      done += found == committed.end() ? 0 : found->second.value() - range.start.value();
+      total += range.end.value() - range.start.value();
+    }
+  }
+  request_.on_progress(done, total);
+}
+
+Result<OrderedRun> Replay::show_selection(const cli::Notices& notices) {
+  const Selection& selection = request_.selection;
+  if (needs_time_cut(trial_, selection)) {
+    WEIR_TRY(cut_at_time(*history_, selection.times.to, trial_.topics, trial_.serdes(), notices));
+  }
+  return run_selection(*run_, selection, [this] { history_->limit(); });
+}
+
+}  // namespace main_program
+
+Result<FileRun> run_replay(const Topology& topology, Backend& log, AppOptions options,
+                           const ReplayOptions& replay) {
+  const MemoryBudget::Limit memory_limit(options.memory_max_bytes);
+  const cli::Notices notices([](const std::string& text) { WEIR_WARN("{}", text); });
+  const main_program::TimeRange times{replay.from_time.value_or(INT64_MIN),
+                                      replay.to_time.value_or(INT64_MAX)};
+  internal::TemporaryDirectory directory;
+  WEIR_TRY_ASSIGN(const std::string path, directory.create("weir-replay"));
+  WEIR_TRY_ASSIGN(const auto job, main_program::Replay::prepare(path, topology, std::move(options),
+                                                                {{times}, replay.runs_lanes}));
+  WEIR_TRY(job->open(log, notices));
+  WEIR_TRY_ASSIGN(main_program::OrderedRun run, job->show_selection(notices));
+  return main_program::collect_run(std::move(run));
+}
+
+}  // namespace weir

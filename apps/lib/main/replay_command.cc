@@ -1,0 +1,121 @@
+#include "apps/lib/main/replay_command.h"
+
+#include "apps/cli/exit_codes.h"
+#include "apps/cli/log_handle.h"
+#include "apps/cli/stored_report.h"
+#include "apps/cli/terminal.h"
+#include "apps/lib/main/program_end.h"
+#include "apps/lib/main/result_printer.h"
+
+#include <weir/runtime/memory_budget.h>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace weir::main_program {
+namespace {
+
+// On the last line of a terminal, and otherwise as a line every ten seconds.
+class ReplayProgress {
+ public:
+  ReplayProgress(const std::string& program, bool is_quiet)
+      : program_(program), is_quiet_(is_quiet) {}
+  ReplayProgress(const ReplayProgress&) = delete;
+  ReplayProgress& operator=(const ReplayProgress&) = delete;
+  ~ReplayProgress() { clear(); }
+
+  void show(std::int64_t done, std::int64_t total) {
+    const MonotonicTime now = system_clock().monotonic();
+    if (is_quiet_ || now - shown_at_ < std::chrono::seconds(is_terminal_ ? 1 : 10)) {
+      return;
+    }
+    shown_at_ = now;
+    const std::string text = fmt::format("{}: replayed {} of {} offsets ({}%)", program_, done,
+                                         total, 100 * done / std::max<std::int64_t>(total, 1));
+    is_terminal_ ? cli::show_status(text) : cli::say("{}\n", text);
+  }
+  void clear() const {
+    if (is_terminal_ && !is_quiet_) {
+      cli::show_status({});
+    }
+  }
+
+ private:
+  const std::string& program_;
+  const bool is_quiet_;
+  const bool is_terminal_ = cli::stderr_is_terminal();
+  MonotonicTime shown_at_ = system_clock().monotonic();
+};
+
+// The log of --from-dir, --bootstrap-server or --data, open for reading.
+struct ReplayedLog {
+  std::unique_ptr<log::StoredLog> folder = {};
+  std::unique_ptr<cli::LogHandle> handle = {};
+  bool is_damaged = false;
+
+  Backend& backend() const { return folder != nullptr ? *folder : handle->backend(); }
+};
+
+Result<ReplayedLog> open_replayed_log(const std::string& program, const Topology& topology,
+                                      const cli::StreamOptions& options) {
+  ReplayedLog log;
+  if (options.from_dir.empty()) {
+    WEIR_TRY_ASSIGN(log.handle, cli::LogHandle::open(options.common, cli::Access::kRead));
+    return log;
+  }
+  WEIR_TRY_ASSIGN(log.folder, log::StoredLog::open(options.from_dir));
+  WEIR_TRY_ASSIGN(const cli::StoredLosses losses,
+                  cli::report_stored_topics(program.c_str(), *log.folder,
+                                            stored_inputs(internal::user_topics(topology)),
+                                            options.common.quiet));
+  log.is_damaged = losses.ranges > 0;
+  return log;
+}
+
+}  // namespace
+
+Result<int> run_replay_command(const std::string& program, const Topology& topology,
+                               AppOptions defaults, const cli::StreamOptions& options,
+                               const FileOptions& files, const ReplayFlags& flags) {
+  WEIR_TRY_ASSIGN(AppOptions settings, given_settings(std::move(defaults), options));
+  settings.application_id = options.application_id;
+  const MemoryBudget::Limit memory_limit(settings.memory_max_bytes);
+  const internal::UserTopics topics = internal::user_topics(topology);
+  const cli::Notices notices = notices_of(program, topics);
+  WEIR_TRY_ASSIGN(const ReplayedLog log, open_replayed_log(program, topology, options));
+  ReplayProgress progress(program, options.common.quiet);
+  const bool is_bucket = log.folder != nullptr && log.folder->is_bucket();
+  WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
+                  Scratch::create({program, !topics.outputs.empty()}));
+  WEIR_TRY_ASSIGN(
+      std::unique_ptr<Replay> replay,
+      Replay::prepare(scratch->path(), topology, settings,
+                      {flags.selection, flags.runs_lanes,
+                       is_bucket ? HistoryLog::Extent::kPartial : HistoryLog::Extent::kComplete,
+                       std::bind_front(&ReplayProgress::show, &progress)}));
+  const auto end_work = [&] {
+    replay.reset();
+    scratch.reset();
+    progress.clear();
+  };
+  const ResultPrinter printer(program, settings, options.common, files);
+  if (flags.compares) {
+    const bool has_own_state = options.common.state_dir.empty() && !settings.state_dir.empty();
+    const ApplicationFolder live{has_own_state ? settings.state_dir : log.handle->state_directory(),
+                                 options.application_id};
+    WEIR_TRY_ASSIGN(ReplayComparison comparison,
+                    compare_with_live(*replay, log.backend(), live, notices));
+    end_work();
+    return printer.print(comparison);
+  }
+  WEIR_TRY(replay->open(log.backend(), notices));
+  WEIR_TRY_ASSIGN(OrderedRun run, replay->show_selection(notices));
+  end_work();
+  WEIR_TRY_ASSIGN(const int code, printer.print(run, topology));
+  return log.is_damaged ? int{cli::kDamage} : code;
+}
+
+}  // namespace weir::main_program

@@ -1,0 +1,69 @@
+#include "apps/lib/main/replay_options.h"
+
+#include "apps/cli/iso_time.h"
+#include "apps/input/date_text.h"
+
+#include <weir/operators/internal/time_zone.h>
+
+#include <CLI/CLI.hpp>
+
+namespace weir::main_program {
+namespace {
+
+// An unknown zone is reported with the files.
+Result<Timestamp> parse_bound(const std::string& text, const std::string& zone_name) {
+  WEIR_TRY_ASSIGN(const Timestamp time, cli::parse_time(text));
+  const bool is_local =
+      !zone_name.empty() && text.find('-') != std::string::npos && !cli::states_time_zone(text, "");
+  const std::optional<internal::TimeZone> zone =
+      is_local ? internal::TimeZone::load(zone_name) : std::nullopt;
+  return zone.has_value() ? (zone->first_time_at(time / 1000) * 1000) + (time % 1000) : time;
+}
+
+CLI::Option* add_time_option(CLI::App& app, const std::string& name, Timestamp& time,
+                             const std::string& zone, const std::string& help) {
+  const auto parse = [&time, &zone, name](const std::string& text) {
+    const Result<Timestamp> parsed = parse_bound(text, zone);
+    if (!parsed.ok()) {
+      throw CLI::ValidationError(name, parsed.error().message());
+    }
+    time = *parsed;
+  };
+  return app.add_option_function<std::string>(name, parse, help)->type_name("TIME");
+}
+
+}  // namespace
+
+void add_replay_options(CLI::App& app, ReplayFlags& flags, cli::StreamOptions& options,
+                        const std::string& time_zone) {
+  CLI::Option* const replay =
+      app.add_flag("--replay", flags.replays,
+                   "Run on the stored history of the input topics and print the results, without "
+                   "changing anything")
+          ->excludes("--read", "--load", "--until-end", "--finish", "--partitions", "--console",
+                     "--http", "--listen", "--server-config", "--cluster-id");
+  app.add_option("--from-dir", options.from_dir,
+                 "Read the input topics from a Kafka or Weir log directory, or from a bucket of "
+                 "tiered topics, without modifying it")
+      ->type_name("FOLDER|URL")
+      ->excludes("--read", "--load");
+  add_time_option(app, "--from-time", flags.selection.times.from, time_zone,
+                  "Print only the results from this event time on, such as 2026-03-02T09:00:00Z; "
+                  "with --replay or --read");
+  add_time_option(app, "--to-time", flags.selection.times.to, time_zone,
+                  "Print only the results before this event time, and tables as of it");
+  app.add_option("--print-store", flags.selection.store,
+                 "Print the rows of this store, as of --to-time, instead of the results")
+      ->type_name("NAME")
+      ->excludes("--from-time");
+  app.add_flag("--compare", flags.compares,
+               "Print how the replay's results differ from the stored output topics; exit with 0 "
+               "only if they do not")
+      ->needs(replay)
+      ->excludes("--from-dir", "--print-store", "--allow-loss");
+  app.add_flag("--run-lanes", flags.runs_lanes,
+               "Let a replay call the handlers of lanes, which may call other services")
+      ->needs(replay);
+}
+
+}  // namespace weir::main_program

@@ -1,0 +1,221 @@
+#include "apps/lib/main/result_printer.h"
+
+#include "apps/cli/escape.h"
+#include "apps/cli/exit_codes.h"
+#include "apps/lib/main/csv_results.h"
+#include "apps/lib/main/program_end.h"
+#include "apps/lib/main/record_order.h"
+
+#include <weir/runtime/json_text.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <csignal>
+#include <ranges>
+#include <utility>
+
+namespace weir::main_program {
+namespace {
+
+// Strings have no quotes, and the elements of an array are columns.
+std::string columns_of(const std::string& json) {
+  if (!json.starts_with('"') && !json.starts_with('[')) {
+    return cli::escaped(json);
+  }
+  std::vector<std::string> columns;
+  std::ranges::transform(plain_strings(json), std::back_inserter(columns), cli::escaped);
+  if (columns.empty()) {
+    std::ranges::transform(element_texts(json), std::back_inserter(columns), cli::escaped);
+  }
+  return fmt::format("{}", fmt::join(columns, "\t"));
+}
+
+Status print_results(OrderedRun& run, cli::Format format) {
+  cli::Output out;
+  for (auto& entry : run.outputs) {
+    const std::string& name = entry.first;
+    const internal::UserTopic& topic = entry.second.topic();
+    WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
+      const std::string key = output_json(topic.key_layout, record.key);
+      const std::string value = output_json(topic.value_layout, record.value);
+      if (format == cli::Format::kJson) {
+        out.line(fmt::format(R"({{"topic":{},"key":{},"value":{},"timestamp":{}}})",
+                             json_string(name), key, value, record.timestamp));
+      } else {
+        out.line((run.outputs.size() > 1 ? name + "\t" : "") + columns_of(key) + "\t" +
+                 columns_of(value));
+      }
+      return !out.broken();
+    }));
+  }
+  return {};
+}
+
+Status print_csv_results(OrderedRun& run, internal::OutputTypes types) {
+  std::erase_if(types, [&run](const auto& type) { return !run.outputs.contains(type.first); });
+  for (const auto& [name, output] : run.outputs) {  // dead letters, chosen topics and stores
+    types.try_emplace(name,
+                      internal::OutputType{output.topic().key_layout, output.topic().value_layout});
+  }
+  CsvResults table(types);
+  for (auto& entry : run.outputs) {
+    Status added;
+    WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
+      added = table.add(entry.first, record);
+      return added.ok();
+    }));
+    WEIR_TRY(std::move(added));
+  }
+  cli::Output out;
+  return table.print(out);
+}
+
+// The kind, the topic if there are several, the key, the time in a stream, and both values.
+std::string difference_line(const std::string& name, const internal::UserTopic& topic,
+                            const Difference& difference, cli::Format format, bool names_topic) {
+  const FileRun::Output record =
+      difference.replayed.value_or(difference.stored.value_or(FileRun::Output()));
+  const char* const one_sided = difference.stored.has_value() ? "missing" : "added";
+  const char* const kind =
+      difference.stored.has_value() && difference.replayed.has_value() ? "changed" : one_sided;
+  const std::string key = output_json(topic.key_layout, record.key);
+  const auto value_of = [&](const std::optional<FileRun::Output>& side, const char* absent) {
+    return side.has_value() ? output_json(topic.value_layout, side->value) : absent;
+  };
+  if (format == cli::Format::kJson) {
+    return fmt::format(
+        R"({{"difference":"{}","topic":{},"key":{},"stored":{},"replayed":{},"timestamp":{}}})",
+        kind, json_string(name), key, value_of(difference.stored, "null"),
+        value_of(difference.replayed, "null"), record.timestamp);
+  }
+  return fmt::format("{}\t{}{}\t{}{}\t{}", kind, names_topic ? name + "\t" : "", columns_of(key),
+                     topic.is_table ? "" : event_time_text(record.timestamp) + "\t",
+                     cli::escaped(value_of(difference.stored, "-")),
+                     cli::escaped(value_of(difference.replayed, "-")));
+}
+
+// As it was understood, which reveals a number that was taken for milliseconds.
+std::string range_text(const TimeRange& times) {
+  return (times.has_start() ? " from " + event_time_text(times.from) : "") +
+         (times.has_end() ? " before " + event_time_text(times.to) : "");
+}
+
+std::string summary_of(const ComparisonCounts& counts) {
+  const auto clause = [](std::uint64_t count, const char* before, const char* after) {
+    return count == 0 ? "" : fmt::format("{}{}{}", before, count, after);
+  };
+  return fmt::format("{} equal, {} changed, {} added, {} missing", counts.equal, counts.changed,
+                     counts.added, counts.missing) +
+         clause(counts.pending, "; left out ", " of open windows or of input in progress") +
+         clause(counts.differ_so_far, ", of which ", " differ so far") +
+         clause(counts.repeated, "; left out ", " that were stored more than once");
+}
+
+void begin_printing() {
+  std::signal(SIGPIPE, SIG_IGN);  // `| head` must not hide a loss
+  flush_stdout().ignore("run_program() reports it");
+}
+
+}  // namespace
+
+// Empty if the program or its settings have asked for such records to be dropped.
+std::string_view ResultPrinter::remedy_for_loss(const std::string& reason) const {
+  const bool reads_files = !files_.read.empty();
+  if (reason == "late") {
+    return files_.keeps_order ? "omit --as-written or raise the grace period"
+                              : "raise the grace period";
+  }
+  if (reason == "dead_letter") {
+    return reads_files ? "correct the rows or the handler" : "correct the handler";
+  }
+  if (reason == "null_key") {
+    return reads_files ? "pass --key MEMBER to give the records keys"
+                       : "give them keys in the program";
+  }
+  return reason == "future_timestamp" && settings_.timestamp_after_max_ms < 0
+             ? "check their times, or raise weir.timestamp.after.max.ms"
+             : "";
+}
+
+Result<bool> ResultPrinter::report_losses(RunLosses& losses, bool accepts_all) const {
+  WEIR_TRY(losses.dead_letters.drain([this](const FileRun::DeadLetter& letter) {
+    cli::say("{}: {}\n", program_, dead_letter_line(letter));
+  }));
+  bool has_loss = false;
+  const auto report = [&](const std::string& what, const std::string& reason,
+                          std::string_view remedy) {
+    if (accepts_all || remedy.empty() || std::ranges::count(files_.allowed_losses, reason) > 0) {
+      cli::say("{}: {}\n", program_, what);
+    } else {
+      cli::say("{}: {}; {}, or accept this with --allow-loss {}\n", program_, what, remedy, reason);
+      has_loss = true;
+    }
+  };
+  for (const auto& [reason, count] : losses.dropped) {
+    report(fmt::format("dropped {} with reason {}", cli::count_with_noun(count, "record"), reason),
+           reason, remedy_for_loss(reason));
+  }
+  for (const auto& [store, count] : losses.unfired_timers) {
+    report(fmt::format("{} of '{}' did not fire", cli::count_with_noun(count, "timer"), store),
+           "timers", "the end of the input fires only event-time timers that were set before it");
+  }
+  if (losses.join_misses > 0) {
+    cli::say("{}: {} found no row in a joined table\n", program_,
+             cli::count_with_noun(losses.join_misses, "record"));
+  }
+  return has_loss;
+}
+
+Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) const {
+  begin_printing();
+  WEIR_TRY(files_.prints_csv ? print_csv_results(run, run.selection.store.empty()
+                                                          ? internal::output_types(topology)
+                                                          : internal::OutputTypes())
+                             : print_results(run, common_.format));
+  if (const std::string range = range_text(run.selection.times);
+      !range.empty() &&
+      std::ranges::none_of(std::views::values(run.outputs), &OrderedOutput::has_visited)) {
+    cli::say("{}: warning: there are no results{}\n", program_, range);
+  }
+  WEIR_TRY_ASSIGN(const bool has_loss, report_losses(run.losses, false));
+  return has_loss ? cli::kRuntimeFailure : cli::kOk;
+}
+
+Result<int> ResultPrinter::print(ReplayComparison& comparison) const {
+  begin_printing();
+  cli::Output out;
+  WEIR_TRY_ASSIGN(
+      const ComparisonCounts counts,
+      comparison.drain([&](const std::string& name, const Difference& difference) {
+        out.line(difference_line(name, comparison.outputs.at(name).records.topic(), difference,
+                                 common_.format, comparison.outputs.size() > 1));
+      }));
+  out.flush();
+  WEIR_TRY(report_losses(comparison.losses, true).status());
+  if (!common_.quiet) {
+    cli::say("{}: {}\n", program_, summary_of(counts));
+  }
+  if (counts.differences() == 0 && counts.equal > 0) {
+    return cli::kOk;
+  }
+  if (counts.differences() == 0) {
+    cli::say(
+        "{}: no result could be compared; let the application process input and close a window, "
+        "or widen the range of time\n",
+        program_);
+    return cli::kRuntimeFailure;
+  }
+  if (counts.copies > 0) {
+    comparison.other_causes.push_back(
+        fmt::format("{} of the missing results are stored more than once, as after weir app reset",
+                    counts.copies));
+  }
+  for (const std::string& cause : comparison.other_causes) {
+    cli::say("{}: note: {}\n", program_, cause);
+  }
+  return cli::kRuntimeFailure;
+}
+
+}  // namespace weir::main_program

@@ -1,0 +1,21 @@
+#pragma once
+
+#include "operators/plan/plan.h"
+
+#include <weir/operators/windows.h>
+
+#include <vector>
+
+namespace weir::internal {
+
+inline bool has_time_windows(const PlanNode& node) {
+  return node.layout.key.starts_with("windowed<");
+}
+
+// The parents of a node, and the sinks of the topics that it reads.
+std::vector<NodeId> nodes_that_feed(const Plan& plan, const PlanNode& node);
+
+// The windows of the nearest aggregation on each path to the sink. Empty if its keys may have others.
+std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sink);
+
+}  // namespace weir::internal

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <weir/operators/app.h>
+#include <weir/state/store_schema.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace weir::internal {
+
+// What a replay must know of a topology, besides its topics.
+struct ReplayPlan {
+  struct Store {
+    std::string key_layout;
+    std::string value_layout;
+    state::StoreKind kind = state::StoreKind::kKeyValue;
+  };
+
+  std::map<std::string, Store> stores;  // also the state of lanes
+  bool has_lanes = false;
+  bool may_repeat_output = false;  // a live run, after a crash
+  // No result depends on a record whose timestamp in the log is this much older than its own.
+  // nullopt if the plan does not prove any such bound.
+  std::optional<std::int64_t> lookback_ms;
+  // By output topic with windowed keys: the event time at which the window of a key closes, or ends
+  // if it never closes.
+  std::map<std::string, std::function<Timestamp(ByteView key)>> closing_times;
+  // Its results can depend on the order between input partitions.
+  bool merges_by_time = false;
+  // Why else a live run can have other results than a replay, as clauses.
+  std::vector<std::string> timing_causes;
+};
+
+ReplayPlan plan_replay(const Topology& topology, const AppOptions& options);
+
+}  // namespace weir::internal

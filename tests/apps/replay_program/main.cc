@@ -1,0 +1,64 @@
+// Jobs for the tests of replays and resets. The first argument names the job.
+#include <weir/main.h>
+#include <weir/state/json_serde.h>
+
+#include <chrono>
+#include <string>
+
+namespace replay_program {
+
+using Text = std::string;
+
+struct Sale {
+  Text shop;
+  std::int64_t cents = 0;
+  std::chrono::sys_seconds at;
+};
+WEIR_JSON(Sale, shop, cents, at)
+
+namespace {
+
+// The bug counts refunds as sales.
+void add_sums(weir::StreamBuilder& builder, bool has_bug) {
+  const auto zero = [] { return std::int64_t{0}; };
+  const auto add = [has_bug](const Sale& sale, std::int64_t sum) {
+    return sum + (has_bug ? std::abs(sale.cents) : sale.cents);
+  };
+  const auto sales = builder.from(weir::Topic<Text, Sale>{"sales"}, &Sale::at);
+  const auto shops = sales.group_by(&Sale::shop);
+  shops.aggregate(weir::KvStore<Text, std::int64_t>{"totals"}, zero, add)
+      .to_stream()
+      .to(weir::Topic<Text, std::int64_t>{"totals"});
+  shops
+      .windowed_by(
+          weir::TimeWindows::tumbling(std::chrono::hours(1), weir::Grace{std::chrono::minutes(5)}))
+      .aggregate(weir::WindowStore<Text, std::int64_t>{"hours"}, zero, add)
+      .to_stream()
+      .to(weir::Topic<weir::Windowed<Text>, std::int64_t>{"hours"});
+  sales
+      .filter([has_bug](const Sale& sale) { return has_bug ? sale.cents > 990 : sale.cents < -90; })
+      .map([](const Sale& sale) { return std::pair(sale.shop, sale.cents); })
+      .to(weir::Topic<Text, std::int64_t>{"alerts"});
+}
+
+void add_join(weir::StreamBuilder& builder) {
+  builder.from(weir::Topic<Text, Text>{"events"})
+      .left_join(
+          builder.table_from(weir::Topic<Text, Text>{"plans"}, {"plans"}),
+          [](const Text& /*event*/, const Text* plan) { return plan == nullptr ? "none" : *plan; })
+      .to(weir::Topic<Text, Text>{"out"});
+}
+
+}  // namespace
+}  // namespace replay_program
+
+int main(int argc, char** argv) {
+  weir::StreamBuilder builder;
+  const std::string job = argv[1];
+  if (job == "join") {
+    replay_program::add_join(builder);
+  } else {
+    replay_program::add_sums(builder, job == "bug");
+  }
+  return weir::run_main(argc - 1, argv + 1, std::move(builder).build(), {.application_id = "shop"});
+}
