@@ -185,10 +185,10 @@ void ControllerService::handle(const Peer& from, const protocol::NodeHeartbeat& 
   }
   const protocol::NodeVerdict verdict = verdict_for(
       from, term_->active.brokers().heartbeat(std::move(beat), context_.clock.monotonic()));
-  if (verdict.code == protocol::error::kNone && !verdict.may_stop) {
-    context_.messenger.send(from.id, verdict);  // it only says that there is a controller
-  } else {
+  if (verdict.code != protocol::error::kNone || verdict.may_stop) {
     after_commit([this, to = from.id, verdict] { context_.messenger.send(to, verdict); });
+  } else if (context_.clock.monotonic() < quorum_.leads_until()) {
+    context_.messenger.send(from.id, verdict);  // it only says that this is still the controller
   }
 }
 

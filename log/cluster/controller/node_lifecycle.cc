@@ -73,7 +73,12 @@ void NodeLifecycle::note_progress() {
     context_.lease->hold_until(last_progress_ +
                                3 * std::max(config.session_timeout, 2 * config.election_timeout));
     if (context_.directory.write_status().ok()) {
-      context_.lease->assure_until(last_progress_ + config.session_timeout);
+      // A new controller gives its predecessor only a quarter of a session.
+      const MonotonicTime as_controller = quorum_.leader() == context_.id()
+                                              ? quorum_.leads_until() + (config.session_timeout / 4)
+                                              : MonotonicTime::max();
+      context_.lease->assure_until(
+          std::min(last_progress_ + config.session_timeout, as_controller));
     }
   }
 }

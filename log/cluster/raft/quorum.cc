@@ -371,6 +371,25 @@ QuorumStatus Quorum::status() const {
   return status;
 }
 
+MonotonicTime Quorum::leads_until() const {
+  const RaftLeader* leadership = core_ ? core_->leadership() : nullptr;
+  if (leadership == nullptr) {
+    return MonotonicTime::min();
+  }
+  std::vector<MonotonicTime> answers;
+  for (const Voter& voter : core_->voters()) {
+    const auto follower = leadership->followers().find(voter.key);
+    if (follower != leadership->followers().end()) {
+      answers.push_back(follower->second.heard());
+    } else {
+      answers.push_back(voter.key.id == context_.id() ? context_.clock.monotonic()
+                                                      : MonotonicTime::min());
+    }
+  }
+  std::ranges::sort(answers, std::greater());
+  return answers.at(answers.size() / 2) + context_.config.election_timeout;
+}
+
 void Quorum::end_call() {
   send_messages();
   schedule_step();

@@ -62,6 +62,9 @@ class Quorum {
   bool is_active() const { return published_.is_active; }
   Offset applied_offset() const;
   QuorumStatus status() const;
+  // No other node is elected before this time, unless this one hands over: the voters that have
+  // answered it refuse their votes for an election timeout. In the past if this node does not lead.
+  MonotonicTime leads_until() const;
   // Whether the newest voter set is committed and has this node's directory.
   bool is_voter() const;
   // Of the newest voter set, which may be uncommitted. Thread-safe.

@@ -219,10 +219,11 @@ bool EpochView::may_be_deposed() const {
   const MonotonicTime since =
       std::max(assured_until + (node_.session_timeout / 4), now - node_.session_timeout);
   const MutexLock lock(isr_mutex_);
-  return !in_sync_followers_.empty() &&
-         std::ranges::none_of(in_sync_followers_, [&](const InSync& follower) {
-           return node_.peers->state(follower.id).last_heard >= since;
-         });
+  const auto silent = static_cast<std::size_t>(std::ranges::count_if(
+      in_sync_followers_,
+      [&](const InSync& follower) { return node_.peers->state(follower.id).last_heard < since; }));
+  // A follower that still fetches may be cut off together with this node.
+  return silent > 0 && silent >= std::min<std::size_t>(min_isr_, in_sync_followers_.size());
 }
 
 // Without a controller the ISR cannot shrink, so its size alone does not show that a write can be

@@ -23,7 +23,7 @@ class ReplicaView : public PartitionView {
   // become false again within the epoch, and the other methods ignore it.
   virtual bool is_cut_off() const = 0;
   // On a leader: whether another node may lead already. The controller may have fenced this one, and
-  // no in-sync follower has fetched from it since.
+  // enough in-sync followers to commit without it have not fetched from it since.
   virtual bool may_be_deposed() const = 0;
   // On a leader: whether the high watermark has reached the start of its epoch. Until then, an
   // earlier leader may have committed more.

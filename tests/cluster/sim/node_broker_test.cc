@@ -107,6 +107,34 @@ TEST_F(NodeBroker, ANodeThatIsCutOffSendsClientsElsewhereUntilTheQuorumIsBack) {
   EXPECT_EQ(produce(metadata(1, "t").topics.at(0).partitions.at(0).leader_id, write(1)), 0);
 }
 
+// The controller answers its own heartbeats, which must not extend its lease.
+TEST_F(NodeBroker, ALeaderThatIsCutOffListsNoOffsetsOnceItHasASuccessor) {
+  for (const int distance : {0, 1, 0, 0}) {
+    const NodeId old = 1 + ((cluster.controller() - 1 + distance) % 3);
+    const NodeId next = 1 + (old % 3);
+    const NodeId third = 1 + (next % 3);
+    const std::string topic = "led-" + std::to_string(cluster.node(1).clock().now());
+    cluster.create_topic({.name = topic}, {{old, next, third}});
+    simulation.run_for(ms(500));
+    const auto lists = [&](NodeId node) {
+      const wire::ListOffsetsRequest latest{.topics = {{topic, {{}}}}};
+      return call(node, latest).topics.at(0).partitions.at(0).error_code == 0;
+    };
+    ASSERT_TRUE(lists(old));
+    for (const NodeId other : {next, third}) {
+      cluster.network().cut(old, other);
+      cluster.network().cut(other, old);
+    }
+    for (int step = 0; step < 300; ++step) {
+      simulation.run_for(ms(20));
+      ASSERT_FALSE(lists(next) && lists(old)) << "step " << step;
+    }
+    EXPECT_TRUE(lists(next));
+    cluster.network().reconnect();
+    cluster.settle();
+  }
+}
+
 TEST_F(NodeBroker, DamageThatAReplicaCanRepairIsRetriable) {
   ASSERT_EQ(produce(1, write(-1)), 0);
   sim::SimNode& leader = cluster.node(1);
