@@ -1,6 +1,7 @@
 #include "operators/app/output_backlog.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::internal {
@@ -19,10 +20,17 @@ void OutputBacklog::add(Stamp highest, std::size_t bytes) {
 }
 
 void OutputBacklog::inherit(Stamp highest) {
-  if (highest != kUnstamped) {
-    bytes_ += bytes_max_ + 1;
-    entries_.emplace(highest, Entry{bytes_max_ + 1, commits_});
+  if (highest == kUnstamped) {
+    return;
   }
+  entries_.emplace(highest, Entry{bytes_max_ + 1, commits_, true});
+  const auto is_inherited = [](const auto& entry) { return entry.second.is_inherited; };
+  if (std::ranges::count_if(entries_, is_inherited) <= 2) {
+    bytes_ += bytes_max_ + 1;
+    return;
+  }
+  const auto lowest = std::ranges::find_if(entries_, is_inherited);
+  entries_.erase(std::ranges::find_if(std::next(lowest), entries_.end(), is_inherited));
 }
 
 bool OutputBacklog::acknowledge(Stamp next, std::uint64_t commits) {

@@ -20,7 +20,8 @@ class OutputBacklog {
 
   // Records with stamps of at most `highest` were written.
   void add(Stamp highest, std::size_t bytes);
-  // An earlier run has written up to `highest`, and may have used the whole allowance.
+  // An earlier run has written up to `highest`, and may have used the whole allowance. Of several
+  // such stamps, writers pause only at the lowest and the highest, because a pause costs two commits.
   void inherit(Stamp highest);
   // Everything that was added is in the log.
   void committed() { ++commits_; }
@@ -39,6 +40,7 @@ class OutputBacklog {
   struct Entry {
     std::size_t bytes = 0;
     std::uint64_t commits = 0;  // it is in the log after this many
+    bool is_inherited = false;
   };
 
   std::size_t bytes_max_;

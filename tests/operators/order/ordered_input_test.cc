@@ -242,5 +242,18 @@ TEST(OutputBacklog, CountsTheAllowanceOfAnEarlierRunAsUsed) {
   EXPECT_EQ(backlog.limit(), (Stamp{10, 0}));
 }
 
+TEST(OutputBacklog, PausesOnlyAtTheLowestAndHighestStampOfAnEarlierRun) {
+  OutputBacklog backlog(1000);
+  for (const Timestamp time : {30, 50, 20, 10, 40}) {
+    backlog.inherit({time, 0});
+  }
+
+  for (const Timestamp time : {10, 50}) {
+    EXPECT_EQ(backlog.limit(), (Stamp{time, 0}));
+    EXPECT_TRUE(backlog.acknowledge({time, 1}, backlog.commits()));
+  }
+  EXPECT_FALSE(backlog.needs_readers());
+}
+
 }  // namespace
 }  // namespace weir::internal::ordered_input_test

@@ -1,6 +1,6 @@
 #include "operators/task/input_progress.h"
 #include "operators/task/order_plan.h"
-#include "tests/operators/support/app_world.h"
+#include "tests/operators/support/embedded_log_world.h"
 
 #include <weir/operators/lanes.h>
 #include <weir/runtime/murmur2.h>
@@ -171,6 +171,43 @@ TEST(RepartitionOrder, CountsEveryRecordOfAReplay) {
 
     EXPECT_EQ(replay.last_counts("out"), replay.expected) << threads << " threads";
   }
+}
+
+// Each partition stops at another time, and its records remain in the repartition topic.
+TEST(RepartitionOrder, ResumesAnUnevenBacklogInAFewCommits) {
+  constexpr int kInputs = 24;
+  World world;
+  world.make_topic("in", kInputs);
+  world.make_topic("out", 1);
+  Counts expected;
+  const auto store = [&](bool is_first_part) {
+    for (int i = 0; i < 50 * kInputs; ++i) {
+      if ((i / kInputs <= 2 * (i % kInputs)) == is_first_part) {
+        world.produce("in", i % kInputs, {{.key = {}, .value = ByteView("v"), .timestamp = i}});
+        ++expected[fmt::format("v@{}", i / 1000 * 1000)];
+      }
+    }
+  };
+  store(true);
+  AppOptions lazy = world.options();
+  lazy.commit_interval_ms = 300'000;
+  lazy.transaction_timeout_ms = 800'000;
+  std::unique_ptr<App> app = world.make_app(counts_per_second(), lazy);
+  ASSERT_TRUE(app->start().ok());
+  ASSERT_TRUE(step_until(world, *app, [&] {
+                return metric_total(*app, "weir_task_processed_records_total") >= kInputs * kInputs;
+              }).ok());
+  ASSERT_TRUE(app->stop(Ms(5000)).ok());
+  app.reset();
+  ASSERT_THAT(world.last_counts("out"), IsEmpty());
+  store(false);
+
+  app = world.make_app(counts_per_second(), world.options());
+  ASSERT_TRUE(app->start().ok());
+  ASSERT_TRUE(drain(world, *app).ok());
+
+  EXPECT_EQ(world.last_counts("out"), expected);
+  EXPECT_LE(metric_total(*app, "weir_app_commits_total"), 12);
 }
 
 TEST(RepartitionOrder, ByArrivalDropsRecordsOfAReplay) {
