@@ -13,6 +13,8 @@ constexpr Duration kUpgradeWait = std::chrono::seconds(30);
 constexpr int kUpgradesMax = 3;
 // The group can change its protocol while a member is switching to it.
 constexpr int kCooperativeSwitchesMax = 4;
+// Time for the other members to begin the second round of a cooperative rebalance.
+constexpr Duration kSecondRoundWait = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -110,7 +112,38 @@ Status KafkaGroup::poll() {
     }
     WEIR_TRY(deliver(*rebalance));
   }
+  check_inherited_assignment();
   return member_ && needs_new_member_ ? replace_member() : Status();
+}
+
+Result<bool> KafkaGroup::has_ownerless_partitions() {
+  WEIR_TRY_ASSIGN(const GroupDescription group, coordinators_.describe(id_));
+  std::int64_t ownerless = 0;
+  for (const std::string& name : subscription_) {
+    WEIR_TRY_ASSIGN(const TopicInfo topic, topics_.find(name));
+    ownerless += topic.description.partitions;
+    for (const GroupMemberDescription& member : group.members) {
+      ownerless -= std::ranges::count(member.partitions, name, &TopicPartition::topic);
+    }
+  }
+  return group.state == "Stable" && ownerless > 0;
+}
+
+// A cooperative member that gives up partitions must join again, so that they get a new owner. If a
+// static one restarts before that, it inherits the smaller assignment without a rebalance.
+void KafkaGroup::check_inherited_assignment() {
+  if (!inheritance_check_.has_value() || !inheritance_check_->expired()) {
+    return;
+  }
+  inheritance_check_.reset();
+  const Result<bool> is_incomplete = has_ownerless_partitions();
+  if (!is_incomplete.ok() && is_retriable(is_incomplete.error().code())) {
+    inheritance_check_.emplace(kSecondRoundWait);
+  } else if (is_incomplete.ok() && *is_incomplete) {
+    WEIR_INFO("a restart interrupted a rebalance, and partitions have no owner; rejoining group={}",
+              id_);
+    needs_new_member_ = true;
+  }
 }
 
 // A cooperative librdkafka member that drops a topic can report its partitions as lost, and sometimes
@@ -160,7 +193,12 @@ Status KafkaGroup::deliver(const Rebalance& rebalance) {
   if (rebalance.kind != Rebalance::Kind::kLost && was_expelled(member)) {
     return restart_expelled();
   }
+  inheritance_check_.reset();
   if (rebalance.kind == Rebalance::Kind::kAssigned) {
+    if (std::exchange(may_inherit_, false) && is_replaceable() && !options_.instance_id.empty() &&
+        !rebalance.partitions.empty()) {
+      inheritance_check_.emplace(kSecondRoundWait);
+    }
     switches_ = 0;
     upgrade_ends_ = Deadline(Duration::zero());
     last_member_id_ = assigned_member_id_ = member.member_id;
@@ -190,6 +228,7 @@ Status KafkaGroup::deliver(const Rebalance& rebalance) {
 
 void KafkaGroup::forget_membership() {
   assigned_member_id_.clear();
+  inheritance_check_.reset();
   owned_.clear();
   if (watch_) {
     watch_->forget();
@@ -199,6 +238,7 @@ void KafkaGroup::forget_membership() {
 Status KafkaGroup::leave() {
   forget_membership();
   member_.reset();
+  may_inherit_ = true;
   switches_ = 0;
   upgrade_ends_ = Deadline(Duration::zero());
   return {};

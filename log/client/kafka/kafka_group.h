@@ -61,6 +61,8 @@ class KafkaGroup final : public Group {
   Status restart_expelled();
   Status restart_unless_replaced(Error fenced);
   Status replace_member();
+  Result<bool> has_ownerless_partitions();
+  void check_inherited_assignment();
   Status deliver(const Rebalance& rebalance);
   void forget_membership();
   Status check_not_rejoining();
@@ -86,6 +88,8 @@ class KafkaGroup final : public Group {
   bool needs_new_member_ = false;           // for the subscription
   int upgrades_tried_ = 0;
   Deadline upgrade_ends_{Duration::zero()};
+  bool may_inherit_ = true;  // the next assignment can be that of a static predecessor
+  std::optional<Deadline> inheritance_check_;
 };
 
 }  // namespace weir::log::kafka
