@@ -177,15 +177,20 @@ void InputScheduler::end_rounds(std::span<const Fetched> fetched) {
   std::set<TaskId> unfinished;
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     const Input& input = inputs_[i];
-    if (input.round_end != kNoOffset &&
+    // A paused input is fetched again only after its task has taken records, which may need the round.
+    if (input.round_end != kNoOffset && !fetched[i].is_paused &&
         (fetched[i].position < input.round_end || !input.held.empty())) {
       unfinished.insert(input.spec.task);
     }
   }
-  for (Input& input : inputs_) {
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    Input& input = inputs_[i];
     if (input.round_end != kNoOffset && !unfinished.contains(input.spec.task)) {
       input.cleared_end = input.round_position;
-      input.round_end = kNoOffset;
+      input.owed_end = std::exchange(input.round_end, kNoOffset);
+    }
+    if (fetched[i].position >= input.owed_end) {
+      input.owed_end = kNoOffset;
     }
   }
 }
@@ -248,7 +253,7 @@ void InputScheduler::confirm(const Confirmation& asked, std::span<const Offset> 
     input.earlier_end = std::exchange(input.known_end, ends[i]);
     input.is_end_outdated = false;
     if (!in_round.contains(input.spec.task)) {
-      input.round_position = input.asked_position;
+      input.round_position = std::max(input.asked_position, input.earlier_end);
       input.round_end = ends[i];
     }
   }
@@ -289,8 +294,8 @@ bool InputScheduler::update_awaited(std::size_t index, const Fetched& fetched, b
 
 bool InputScheduler::is_only_blocked(std::size_t index) const {
   const Input& input = inputs_[index];
-  return input.blocked_offsets > 0 && !input.is_expected && input.held.empty() &&
-         options_.idle_max.count() == 0;
+  return input.blocked_offsets > 0 && input.owed_end == kNoOffset && !input.is_expected &&
+         input.held.empty() && options_.idle_max.count() == 0;
 }
 
 // A paused partition may have received records since it was last polled.

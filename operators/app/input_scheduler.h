@@ -163,12 +163,14 @@ class InputScheduler {
     Offset earlier_end = kNoOffset;
     bool is_end_outdated = false;
     std::int64_t blocked_offsets = 0;
-    // A round is a confirmation whose ends stay fixed until all inputs of the task have reached them.
-    // That clears the records which were fetched before it.
+    // A round is a confirmation whose ends stay fixed until all inputs of the task have reached them
+    // or are paused. That clears the records which were stored before it.
     Offset asked_position = kNoOffset;
     Offset round_position = kNoOffset;
     Offset round_end = kNoOffset;  // unset between rounds
     Offset cleared_end = kNoOffset;
+    // The end of a round that it has not reached. Cleared records still wait for what is below it.
+    Offset owed_end = kNoOffset;
     std::vector<RecordBlock> held = {};
     std::size_t held_records = 0;
     Offset released_end = kNoOffset;       // the delay is over for the records below it

@@ -134,6 +134,24 @@ TEST_F(OpenTransactions, OfABusyProducerHoldBackOnlyTheRecordsAfterThem) {
   EXPECT_THAT(results(), ElementsAre("0", "1", "2", "3", "4"));
 }
 
+TEST_F(OpenTransactions, OfABusyProducerDoNotStarveABacklog) {
+  builder_.from(kInput)
+      .join(builder_.table_from(Topic<Text, Text>{"plans"}, {"plans"}),
+            [](const Text& /*event*/, const Text& plan) { return plan; })
+      .to(kResults);
+  for (int batch = 0; batch < 60; ++batch) {  // several fetches
+    world_.append({"in", PartitionId(0)}, "k", Text(1000, 'e'), 5000, 100);
+  }
+  start();
+  for (int round = 0; round < 4; ++round) {
+    append_in_transaction({"plans", PartitionId(0)}, "gold", round);
+    pass(seconds(1));
+    commit();
+    EXPECT_TRUE(succeeds(feed_->begin()));
+  }
+  EXPECT_EQ(std::ranges::count(results(), "gold"), 6000);
+}
+
 TEST_F(OpenTransactions, HoldBackNoMergeThatIgnoresTime) {
   builder_.from(kInput).merge(builder_.from(Topic<Text, Text>{"plans"})).to(kResults);
   start();
