@@ -251,6 +251,8 @@ void SessionEngineImpl::give_up_commit() {
 
 Status SessionEngineImpl::commit_last(std::span<const std::uint32_t> numbers,
                                       MonotonicTime deadline) {
+  const MonotonicTime limit =
+      std::exchange(deadline, std::min(deadline, now() + kLastCommitRetriesMax));
   Duration pause = kCommitAgainMin;
   for (int attempts = 1;; ++attempts) {
     begin_commit(numbers);
@@ -265,6 +267,12 @@ Status SessionEngineImpl::commit_last(std::span<const std::uint32_t> numbers,
       continue;  // a callback of the group dealt with it
     }
     WrittenCommit written = write_commit();
+    // A group that answers but takes no commit is rebalancing, and may wait for a long call elsewhere.
+    if (!written.status.ok() && written.status.error().code() == Errc::kTimedOut &&
+        !is_in_callback_ && parts_.group->assured_time() > Duration::zero() &&
+        !(parts_.is_withholding && parts_.is_withholding())) {
+      deadline = std::min(limit, now() + kLastCommitRetriesMax);
+    }
     // Without threads no time passes here.
     const bool is_last = now() >= std::min(deadline, close_by_.all.load()) ||
                          (!options_.has_threads && attempts == kCommitsWithoutThreadsMax);
@@ -405,7 +413,7 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
     dispatcher_.resign(number);
   }
   if (!left.empty()) {
-    status = commit_last(left, std::min(began + limit, now() + kLastCommitRetriesMax));
+    status = commit_last(left, began + limit);
   }
   for (const std::uint32_t number : left) {
     if (dispatcher_.is_assigned(number)) {

@@ -3,6 +3,7 @@
 #include "log/storage/partition/topic_settings.h"
 
 #include <weir/runtime/internal/session_poll_interval.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
@@ -90,6 +91,13 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
   member->waker_ = std::move(waker);
   member->listed_term_ = listed_term_of(*client);
   member->max_poll_interval_ = duration_property(*client, "max.poll.interval.ms");
+  if (options.max_poll_interval == internal::kSessionMaxPollInterval &&
+      member->max_poll_interval_ < options.max_poll_interval) {
+    WEIR_WARN(
+        "the client property max.poll.interval.ms={} is below the default of sessions, and a "
+        "call that outlasts it in a rebalance can run twice at once; remove the property group={}",
+        to_ms(member->max_poll_interval_), group);
+  }
   member->queue_.reset(rd_kafka_queue_get_consumer(client->get()));
   member->client_ = std::move(client);
   if (member->waker_) {

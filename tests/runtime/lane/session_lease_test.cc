@@ -12,6 +12,10 @@ using std::chrono::seconds;
 class LeasedGroup final : public testing::FakeGroup {
  public:
   Duration assured_time() override { return assured; }
+  Status commit(std::span<const PartitionOffset> offsets) override {
+    WEIR_TRY(before_commit());
+    return FakeGroup::commit(offsets);
+  }
   Status leave() override {
     on_leave();
     return FakeGroup::leave();
@@ -28,6 +32,8 @@ class LeasedGroup final : public testing::FakeGroup {
   Duration assured = seconds(10);
   std::optional<TopicPartition> unstable;
   Status offsets_error;  // once
+  // NOLINTNEXTLINE(misc-non-private-member-variables-in-classes)
+  std::function<Status()> before_commit = [] { return Status(); };
   std::function<void()> on_leave = [] {};
 };
 
@@ -215,6 +221,28 @@ TEST(SessionLease, AnAnnouncedCloseEndsTheWaitOfARebalance) {
   EXPECT_TRUE(world.engine->run_once(Duration::zero()).ok());
   EXPECT_EQ(world.released.size(), 2U);
   world.handlers.open_gate();
+}
+
+TEST(SessionLease, TheLastCommitOutlastsALongRebalanceButNotAnOutage) {
+  for (const bool is_outage : {false, true}) {
+    const testing::CapturedLog log;
+    World world(testing::without_threads());
+    world.open();
+    world.run_for(seconds(1));
+    const Status refused = Error(Errc::kTimedOut, "not now");
+    world.member.before_commit = [&] { return Status(refused); };
+    world.produce(1, 5);
+    world.run_for(seconds(1));
+    int attempts = 0;
+    world.member.before_commit = [&] {
+      world.member.assured = seconds(is_outage ? 0 : 60);
+      world.clock.advance(seconds(20));
+      return ++attempts < 10 ? refused : Status();
+    };
+    EXPECT_NE(world.engine->close(SessionEngine::Close::kDrainRunning, seconds(600)).ok(),
+              is_outage);
+    EXPECT_NE(world.member.offset(0) == Offset(5), is_outage);
+  }
 }
 
 TEST(SessionLease, AnEngineThatIsDestroyedLeavesAfterItsHandlers) {
