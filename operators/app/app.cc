@@ -440,7 +440,7 @@ Result<std::unique_ptr<DrainWatch>> App::finish_input() {
 }
 
 Result<KeyLocation> App::locate_bytes(std::string_view store, ByteView key) const {
-  return internal::locate_key(impl_->core(), store, key);
+  return internal::locate_key(impl_->core(), *impl_->registry(), store, key);
 }
 
 std::vector<RestoreProgress> App::restore_progress() const {

@@ -26,6 +26,22 @@ TopicPartition lead_of(const RecordedState& state, PartitionId partition, const 
   return view.owner(substitute) == nullptr ? TopicPartition{input, partition} : substitute;
 }
 
+// A store that no guard watches, such as a processor's beside a table, follows the task's input.
+PlacementGuard* guard_of_store(const AppCore& core, const SubTopology& part,
+                               const std::string& store) {
+  const std::string changelog =
+      internal_topic_name(core.options().application_id, changelog_name(store));
+  for (const std::string& topic : part.source_topics) {
+    PlacementGuard* guard = core.guard_of(topic);
+    if (guard != nullptr && (guard->scope().topics.size() == part.source_topics.size() ||
+                             std::ranges::count(guard->scope().changelogs, changelog,
+                                                &PlacementScope::Changelog::topic) > 0)) {
+      return guard;
+    }
+  }
+  return nullptr;
+}
+
 std::vector<TopicPartition> sampled_inputs(const AppCore& core) {
   std::vector<TopicPartition> partitions;
   for (const SampleBoard& board : core.sample_boards()) {
@@ -44,7 +60,23 @@ PeerWatcher::PeerWatcher(AppCore& core, StoreRegistry& registry, RunRecorder& re
     : core_(core),
       registry_(registry),
       recorder_(recorder),
-      standbys_(core.backend(), core.stores(), core.environment().clock) {}
+      standbys_(core.backend(), core.stores(), core.environment().clock) {
+  for (const SubTopology& part : core.plan().sub_topologies) {
+    for (const std::string& store : part.stores) {
+      if (PlacementGuard* guard = guard_of_store(core, part, store)) {
+        registry.set_locator(store, [guard](ByteView key) { return guard->locate(key); });
+      }
+    }
+  }
+}
+
+PeerWatcher::~PeerWatcher() {
+  for (const SubTopology& part : core_.plan().sub_topologies) {
+    for (const std::string& store : part.stores) {
+      registry_.set_locator(store, nullptr);
+    }
+  }
+}
 
 void PeerWatcher::step(Duration timeout) {
   if (is_stopped_) {
@@ -228,7 +260,8 @@ Status PeerWatcher::clean_up(const StorePool::Id& id, MonotonicTime moved_at) {
   });
 }
 
-Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView key) {
+Result<KeyLocation> locate_key(AppCore& core, const StoreRegistry& registry, std::string_view store,
+                               ByteView key) {
   const std::vector<RecordedState> states = core.states();
   const auto state = std::ranges::find(states, store, &RecordedState::name);
   if (state == states.end()) {
@@ -244,7 +277,8 @@ Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView k
   if (state->tasks == 0) {
     return unassigned;
   }
-  const PartitionId partition = partition_for_key(key, state->tasks);
+  const std::optional<PartitionId> home = registry.locate(state->name, key, state->tasks);
+  const PartitionId partition = home.value_or(partition_for_key(key, state->tasks));
   if (!core.peers().has_groups()) {
     return KeyLocation{partition, core.peers().local(), {}};
   }
@@ -252,6 +286,13 @@ Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView k
   const TopicPartition lead = lead_of(*state, partition, view);
   if (!view.is_stable || view.owner(lead) == nullptr) {
     return unassigned;
+  }
+  if (!home.has_value() && !view.is_local()) {
+    return Error(
+        Errc::kUnavailable,
+        fmt::format("the key can be in any partition of store {}, whose partitioner is not "
+                    "known; query each instance",
+                    store));
   }
   return KeyLocation{
       lead.partition, view.owner(lead)->instance,

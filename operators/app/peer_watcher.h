@@ -18,6 +18,9 @@ class PeerWatcher final : public Runner {
  public:
   // Borrows all.
   PeerWatcher(AppCore& core, StoreRegistry& registry, RunRecorder& recorder);
+  ~PeerWatcher() override;
+  PeerWatcher(const PeerWatcher&) = delete;
+  PeerWatcher& operator=(const PeerWatcher&) = delete;
 
   void step(Duration timeout) override;
   void wake() override {}
@@ -47,6 +50,7 @@ class PeerWatcher final : public Runner {
 };
 
 // Implements App::locate_bytes().
-Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView key);
+Result<KeyLocation> locate_key(AppCore& core, const StoreRegistry& registry, std::string_view store,
+                               ByteView key);
 
 }  // namespace weir::internal

@@ -159,10 +159,12 @@ std::vector<std::pair<const TaskSpec*, Task*>> TaskManager::restored_tasks() con
   return tasks;
 }
 
-std::uint64_t TaskManager::activate() {
+std::uint64_t TaskManager::activate(const Lease& lease) {
+  const bool has_rivals = core_.backend().is_shared() && core_.peers().has_groups();
   for (Owned& owned : std::exchange(restoring_, {})) {
     for (StoreLifecycle* store : owned.stores) {
-      registry_.publish(store->store(), store->changelog().partition, store->partitions());
+      registry_.publish(store->name(), store->store(), store->changelog().partition,
+                        store->partitions(), has_rivals ? &lease : nullptr);
     }
     running_.push_back(std::move(owned));
   }

@@ -38,7 +38,8 @@ class TaskManager {
   Result<bool> restore(Duration timeout);
   std::vector<std::pair<const TaskSpec*, Task*>> restored_tasks() const;
   // Adds them to tasks(), and their stores to the queries. Returns the number of restored records.
-  std::uint64_t activate();
+  // `lease` outlives the tasks.
+  std::uint64_t activate(const Lease& lease);
   // Closes these tasks, which must be committed, and those that are being restored.
   void remove(const std::set<TaskId>& ids);
   // Discards all tasks and their uncommitted state. The stores stay open in the pool.

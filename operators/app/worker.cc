@@ -227,7 +227,7 @@ Status Worker::restore(Duration timeout) {
   }
   unstable_warning_at_.reset();
   WEIR_TRY(Status(opened));
-  if (const std::uint64_t restored = tasks_.activate(); restored != 0) {
+  if (const std::uint64_t restored = tasks_.activate(lease_); restored != 0) {
     restored_records_.add(restored);
     WEIR_INFO("stores restored thread={} records={}", index_, restored);
   }

@@ -3,7 +3,6 @@
 #include "operators/query/timed_rows.h"
 
 #include <weir/operators/read_only_store.h>
-#include <weir/runtime/murmur2.h>
 #include <weir/state/headers_value.h>
 
 #include <fmt/format.h>
@@ -50,14 +49,14 @@ class LiveRows final : public internal::PartitionedRows {
 
   // Whether a key that the query did not find is really absent.
   Status check_absent(ByteView key) const {
-    WEIR_TRY(registry_.check_local(name_, key));
-    if (skipped_.empty() ||
-        std::ranges::count(skipped_, partition_for_key(key, partitions_).value()) == 0) {
+    if (skipped_.empty()) {
       return {};
     }
-    return Error(
-        Errc::kTimedOut,
-        fmt::format("the key moved to this instance while store {} was read; retry", name_));
+    std::vector<std::int32_t> possible = skipped_;
+    if (const std::optional<PartitionId> home = registry_.locate(name_, key, partitions_)) {
+      std::erase_if(possible, [&](std::int32_t partition) { return partition != home->value(); });
+    }
+    return possible.empty() ? Status() : registry_.remote_error(name_, possible);
   }
 
  private:

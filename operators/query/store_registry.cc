@@ -6,9 +6,11 @@
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
 namespace weir::internal {
@@ -63,11 +65,12 @@ void StoreRegistry::publish(state::KeyValueStore& store, PartitionId partition,
 }
 
 void StoreRegistry::publish(const std::string& name, state::KeyValueStore& store,
-                            PartitionId partition, std::int32_t partitions) {
+                            PartitionId partition, std::int32_t partitions, const Lease* lease) {
   const MutexLock lock(mutex_);
   Entry& entry = stores_.at(name);
   entry.partitions = partitions;
   entry.slots[partition.value()].store = &store;
+  entry.slots[partition.value()].lease = lease;
   changed_.notify_all();
 }
 
@@ -96,7 +99,7 @@ std::vector<StoreDescription> StoreRegistry::describe() const {
   std::vector<StoreDescription> described;
   for (const auto& [name, entry] : stores_) {
     const auto ready = std::ranges::count_if(
-        entry.slots, [](const auto& slot) { return slot.second.store != nullptr; });
+        entry.slots, [](const auto& slot) { return slot.second.is_serving(); });
     std::vector<std::int32_t> remote;
     for (const auto& [partition, owner] : entry.owners) {
       if (entry.is_remote(partition)) {
@@ -115,22 +118,50 @@ std::vector<StoreDescription> StoreRegistry::describe() const {
   return described;
 }
 
-bool StoreRegistry::Entry::is_remote(std::int32_t partition) const {
-  const auto slot = slots.find(partition);
-  return owners.contains(partition) && (slot == slots.end() || slot->second.store == nullptr);
+bool StoreRegistry::Slot::is_serving() const {
+  return store != nullptr && (lease == nullptr || is_stream_thread || lease->is_held());
 }
 
-Status StoreRegistry::check_local(const std::string& name, ByteView key) const {
+bool StoreRegistry::Entry::is_remote(std::int32_t partition) const {
+  const auto slot = slots.find(partition);
+  return owners.contains(partition) && (slot == slots.end() || !slot->second.is_serving());
+}
+
+void StoreRegistry::set_locator(const std::string& name, Locator locator) {
+  const MutexLock lock(locators_mutex_);
+  locators_[name] = std::move(locator);
+}
+
+std::optional<PartitionId> StoreRegistry::locate(const std::string& name, ByteView key,
+                                                 std::int32_t partitions) const {
+  const MutexLock lock(locators_mutex_);
+  const auto found = locators_.find(name);
+  return found != locators_.end() && found->second ? found->second(key)
+                                                   : partition_for_key(key, partitions);
+}
+
+Error StoreRegistry::remote_error(const std::string& name,
+                                  std::span<const std::int32_t> skipped) const {
   const MutexLock lock(mutex_);
   const Entry& entry = stores_.at(name);
-  const std::int32_t home = partition_for_key(key, std::max(entry.partitions, 1)).value();
-  if (!entry.is_remote(home)) {
-    return {};
+  std::set<std::string> owners;
+  for (const std::int32_t partition : skipped) {
+    if (!entry.is_remote(partition)) {
+      return {Errc::kTimedOut,
+              fmt::format("the key moved to this instance while store {} was read; retry", name)};
+    }
+    owners.insert(entry.owners.at(partition));
   }
-  return Error(Errc::kFenced,
-               fmt::format("the key belongs to partition {} of store {}, which instance {} owns; "
-                           "query the instance that App::locate() returns",
-                           home, name, entry.owners.at(home)));
+  if (skipped.size() == 1) {
+    return {Errc::kFenced,
+            fmt::format("the key belongs to partition {} of store {}, which instance {} owns; "
+                        "query the instance that App::locate() returns",
+                        skipped.front(), name, *owners.begin())};
+  }
+  return {Errc::kFenced,
+          fmt::format("this instance does not have the key in store {}, and its partitioner is not "
+                      "known; query each of the other instances: {}",
+                      name, fmt::join(owners, ", "))};
 }
 
 Result<const StoreRegistry::Declaration*> StoreRegistry::declaration(
@@ -149,8 +180,8 @@ Result<const StoreRegistry::Declaration*> StoreRegistry::declaration(
 
 Status StoreRegistry::await(const std::string& name, Duration timeout,
                             const std::function<bool()>& is_ready) {
-  constexpr Duration kWaitMax = std::chrono::hours(1);  // Duration::max() would overflow
-  const Clock& clock = system_clock();                  // a manual clock would never end the wait
+  constexpr Duration kWaitMax = std::chrono::milliseconds(50);  // a renewed lease sends no signal
+  const Clock& clock = system_clock();  // a manual clock would never end the wait
   const MonotonicTime began = clock.monotonic();
   while (!is_ready()) {
     if (!closed_because_.empty()) {
@@ -161,7 +192,8 @@ Status StoreRegistry::await(const std::string& name, Duration timeout,
     if (waited >= timeout) {
       return Error(Errc::kTimedOut,
                    fmt::format("store {} of application {} is being restored or its input topic "
-                               "does not exist; retry when the application is RUNNING",
+                               "does not exist, or the group has not confirmed that this instance "
+                               "owns it; retry when the application is RUNNING",
                                name, application_id_));
     }
     changed_.wait_for(mutex_, std::min(timeout - waited, kWaitMax));
@@ -192,10 +224,12 @@ Status StoreRegistry::read(const std::string& name, std::int32_t partition, Dura
     const bool is_open = closed_because_.empty();
     Entry& entry = stores_.at(name);
     Slot& slot = entry.slots[partition];
+    bool is_serving = false;
     WEIR_TRY(await(name, is_stream_thread && slot.was_withdrawn ? Duration::zero() : timeout, [&] {
-      return slot.store != nullptr || (entry.is_remote(partition) && is_open);
+      is_serving = slot.is_serving();
+      return is_serving || (entry.is_remote(partition) && is_open);
     }));
-    if (slot.store == nullptr) {
+    if (!is_serving) {
       return {};
     }
     store = slot.store;

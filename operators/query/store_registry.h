@@ -3,11 +3,14 @@
 #include "operators/plan/plan.h"
 
 #include <weir/operators/read_only_store.h>
+#include <weir/runtime/lease.h>
 #include <weir/runtime/thread_annotations.h>
 #include <weir/state/key_value_store.h>
 
 #include <functional>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,6 +27,8 @@ class StoreRegistry {
     state::StoreSchema schema = {};
     std::optional<std::string> session_value = {};  // see PartitionedRows
   };
+  // The only partition that can have a key; nullopt if any can.
+  using Locator = std::function<std::optional<PartitionId>(ByteView key)>;
 
   StoreRegistry(std::string application_id, const std::vector<PlanStore>& stores);
 
@@ -41,19 +46,27 @@ class StoreRegistry {
   // after this thread has released its own tasks.
   static void mark_stream_thread();
   void publish(state::KeyValueStore& store, PartitionId partition, std::int32_t partitions);
+  // While `lease` is not held, the partition serves only stream threads, whose commits are fenced.
+  // The lease must live until withdraw().
   void publish(const std::string& name, state::KeyValueStore& store, PartitionId partition,
-               std::int32_t partitions);
+               std::int32_t partitions, const Lease* lease = nullptr);
   // Waits for reads in progress. Does nothing if the partition is not published.
   void withdraw(const std::string& name, PartitionId partition);
 
-  // Replaces the partitions that other instances own. Ignores an unknown store; a published
-  // partition is always local.
+  // Replaces the partitions that other instances own. Ignores an unknown store; a partition that
+  // serves queries is always local.
   void set_remote(const std::string& name, std::int32_t partitions,
                   std::map<std::int32_t, std::string> owners);
 
+  // Waits for calls of the previous locator. Without one, keys are placed by murmur2.
+  void set_locator(const std::string& name, Locator locator);
+  std::optional<PartitionId> locate(const std::string& name, ByteView key,
+                                    std::int32_t partitions) const;
+
   std::vector<StoreDescription> describe() const;
-  // Errors: kFenced if another instance owns the default partition of `key`.
-  Status check_local(const std::string& name, ByteView key) const;
+  // Why a query cannot answer for a key that may be in `skipped`, partitions that were remote:
+  // kFenced with their owners, or kTimedOut if one of them is local now.
+  Error remote_error(const std::string& name, std::span<const std::int32_t> skipped) const;
   // Valid as long as the registry. Errors: kNotFound.
   Result<const Declaration*> declaration(const std::string& name) const;
   // Waits up to `timeout` until the count is known. Errors: kNotFound, kClosed, kTimedOut.
@@ -66,8 +79,11 @@ class StoreRegistry {
  private:
   struct Slot {
     state::KeyValueStore* store = nullptr;
+    const Lease* lease = nullptr;
     int readers = 0;
     bool was_withdrawn = false;
+
+    bool is_serving() const;
   };
   struct Entry {
     Declaration declared;
@@ -82,6 +98,9 @@ class StoreRegistry {
       WEIR_REQUIRES(mutex_);
 
   const std::string application_id_;
+  // Held while a locator runs, so that its owner can remove it. Never held together with mutex_.
+  mutable Mutex locators_mutex_;
+  std::map<std::string, Locator> locators_ WEIR_GUARDED_BY(locators_mutex_);
   mutable Mutex mutex_;
   CondVar changed_;
   std::map<std::string, Entry> stores_ WEIR_GUARDED_BY(mutex_);

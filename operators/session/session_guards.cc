@@ -1,5 +1,6 @@
 #include "operators/session/session_guards.h"
 
+#include "operators/query/store_registry.h"
 #include "operators/session/session_partition.h"
 #include "operators/upgrade/accepted_changes.h"
 
@@ -60,7 +61,20 @@ Status SessionGuards::open(Backend& log, const SessionProcessorOptions& options,
     guards_[name] =
         std::make_unique<SessionGuard>(log, std::move(scope), accepted.discarded.contains(name));
   }
+  if (host.registry != nullptr && guards_.size() == 1) {
+    registry_ = host.registry;
+    query_name_ = host.query_name;
+    registry_->set_locator(query_name_, [guard = guards_.begin()->second.get()](ByteView key) {
+      return guard->placement().locate(key);
+    });
+  }
   return {};
+}
+
+SessionGuards::~SessionGuards() {
+  if (registry_ != nullptr) {
+    registry_->set_locator(query_name_, nullptr);
+  }
 }
 
 Result<SessionGuard*> SessionGuards::guard_of(const std::string& topic, std::int32_t families) {

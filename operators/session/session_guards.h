@@ -31,6 +31,11 @@ class SessionGuard {
 // Threading: confined to the polling thread.
 class SessionGuards {
  public:
+  SessionGuards() = default;
+  ~SessionGuards();
+  SessionGuards(const SessionGuards&) = delete;
+  SessionGuards& operator=(const SessionGuards&) = delete;
+
   // Does nothing for a processor whose state does not depend on its producers. A guard is ready
   // after the first guard_of().
   Status open(Backend& log, const SessionProcessorOptions& options, const SessionHost& host);
@@ -41,6 +46,8 @@ class SessionGuards {
 
  private:
   std::map<std::string, std::unique_ptr<SessionGuard>> guards_;
+  StoreRegistry* registry_ = nullptr;  // asks the guard where the keys of query_name_ are
+  std::string query_name_;
   bool is_shared_ = false;
   MonotonicTime follow_at_{};
 };

@@ -2,6 +2,7 @@
 
 #include <weir/operators/async_session.h>
 #include <weir/runtime/executor.h>
+#include <weir/runtime/lease.h>
 #include <weir/state/checkpoint_store.h>
 
 #include <memory>
@@ -32,6 +33,8 @@ struct SessionHost {
   std::function<Status()> before_commit = {};
   std::function<Status()> while_draining = {};  // as in SessionEngine::Parts
   bool logs_dead_letters = true;
+  bool drops_tombstones = false;       // before they reach the handler
+  const Lease* query_lease = nullptr;  // set by the processor; see StoreRegistry::publish()
 };
 
 // Exactly one of the two is set.

@@ -244,8 +244,7 @@ Result<std::unique_ptr<Group>> SessionProcessorImpl::make_member(
   if (backend_.is_shared() && options().lanes.drain_max >= chosen.max_poll_interval) {
     WEIR_WARN(
         "a call that outlasts max.poll.interval.ms in a rebalance can run twice at once; raise "
-        "that "
-        "setting above session.rebalance.drain.max.ms, or lower the latter group={}",
+        "that setting above session.rebalance.drain.max.ms, or lower the latter group={}",
         options().group);
   }
   WEIR_TRY_ASSIGN(std::unique_ptr<Group> member,
@@ -539,6 +538,7 @@ Status SessionProcessorImpl::start() {
   if (shared_.host.application_id.empty() && has_transactions()) {
     WEIR_TRY_ASSIGN(shared_.host, directory_.open(options()));
   }
+  shared_.host.query_lease = backend_.is_shared() ? &shared_.lease : nullptr;
   WEIR_TRY(open_types());
   WEIR_TRY(guards_.open(backend_, options(), shared_.host));
   WEIR_TRY(make_group(inputs));

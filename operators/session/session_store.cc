@@ -81,7 +81,8 @@ Result<RestoreStep> SessionStore::restore() {
   }
   restorer_.reset();
   if (host_.registry != nullptr) {
-    host_.registry->publish(host_.query_name, rows(), changelog().partition, changelog_partitions_);
+    host_.registry->publish(host_.query_name, rows(), changelog().partition, changelog_partitions_,
+                            host_.query_lease);
   }
   return RestoreStep{.is_done = true, .has_progress = true};
 }

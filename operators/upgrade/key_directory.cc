@@ -28,6 +28,12 @@ void KeyDirectory::grow() {
   }
 }
 
+std::optional<PartitionId> KeyDirectory::find(ByteView key) {
+  const std::int32_t partition =
+      slots_.empty() ? -1 : slot_of({std::hash<ByteView>()(key), murmur2(key)}).partition;
+  return partition < 0 ? std::nullopt : std::optional(PartitionId(partition));
+}
+
 PartitionId KeyDirectory::claim(ByteView key, PartitionId partition) {
   if (2 * size_ >= slots_.size() && !is_full()) {
     grow();

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace weir::internal {
@@ -18,6 +19,7 @@ class KeyDirectory {
 
   // Returns the partition in which the key was first claimed.
   PartitionId claim(ByteView key, PartitionId partition);
+  std::optional<PartitionId> find(ByteView key);
   std::size_t size() const { return size_; }
   bool is_full() const { return size_ == kKeysMax; }
 

@@ -4,6 +4,7 @@
 #include "operators/upgrade/key_placement.h"
 #include "operators/upgrade/plan_registry.h"
 
+#include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -178,6 +179,7 @@ Status PlacementGuard::adopt(PlacementSurvey& survey, Placement least) {
   }
   WEIR_TRY(set_placement(survey.placement(least)));
   if (placement_ == Placement::kCustom) {
+    has_surveyed_all_keys_ = survey.is_complete();
     keys_ = survey.take_keys();
     positions_.insert(survey.changelog_ends().begin(), survey.changelog_ends().end());
     source_.reset();
@@ -326,12 +328,17 @@ Status PlacementGuard::take(const TopicPartition& partition, const RecordView& r
 
 Status PlacementGuard::follow_peers() {
   const MutexLock lock(mutex_);
+  is_caught_up_ = false;
   if (placement_ == Placement::kSplit || (source_ == nullptr && !open_source().ok())) {
     return {};
   }
   const Result<std::vector<RecordBlock>> blocks = source_->poll(Duration::zero());
   if (!blocks.ok()) {
     return {};
+  }
+  is_caught_up_ = true;
+  for (std::uint32_t i = 0; i < followed_.size(); ++i) {
+    is_caught_up_ = is_caught_up_ && source_->at_end(i);
   }
   Status done;
   for (const RecordBlock& block : *blocks) {
@@ -351,6 +358,24 @@ Status PlacementGuard::follow_peers() {
   }
   fast_placement_ = placement_;
   return done.ok() || done.error().code() == Errc::kInvalidConfig ? done : Status();
+}
+
+std::optional<PartitionId> PlacementGuard::locate(ByteView key) {
+  const std::int32_t count = partitions();
+  const auto hashed = [&](Placement placement) {
+    return place_key(placement == Placement::kCrc32 ? KeyHash::kCrc32 : KeyHash::kMurmur2, key,
+                     std::max(count, 1));
+  };
+  if (const Placement fast = fast_placement_; fast < Placement::kCustom || count == 1) {
+    return hashed(fast);
+  }
+  const MutexLock lock(mutex_);
+  if (placement_ != Placement::kCustom) {
+    return placement_ == Placement::kSplit ? std::nullopt : std::optional(hashed(placement_));
+  }
+  const std::optional<PartitionId> known = keys_.find(key);
+  const bool knows_all = has_surveyed_all_keys_ && is_caught_up_ && !keys_.is_full();
+  return known.has_value() || !knows_all ? known : hashed(placement_);
 }
 
 }  // namespace weir::internal

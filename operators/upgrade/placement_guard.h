@@ -7,6 +7,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -39,6 +40,10 @@ class PlacementGuard {
   // Bounds: one poll of the log. A failed poll is repeated by the next call.
   Status follow_peers();
 
+  // The only partition in which `key` can have state, as of the last follow_peers(); nullopt if that
+  // is not known. Under a custom partitioner, a key without state gets murmur2's partition.
+  std::optional<PartitionId> locate(ByteView key);
+
  private:
   Status start() WEIR_REQUIRES(mutex_);
   Status start_without_state() WEIR_REQUIRES(mutex_);
@@ -66,6 +71,8 @@ class PlacementGuard {
   Placement of_peers_ WEIR_GUARDED_BY(mutex_) = Placement::kMurmur2;
   std::string note_prefix_ WEIR_GUARDED_BY(mutex_);  // identifies the topics that a note is about
   KeyDirectory keys_ WEIR_GUARDED_BY(mutex_);        // only for kCustom
+  bool has_surveyed_all_keys_ WEIR_GUARDED_BY(mutex_) = false;
+  bool is_caught_up_ WEIR_GUARDED_BY(mutex_) = false;  // with what follow_peers() reads
   bool is_partitioner_proven_ WEIR_GUARDED_BY(mutex_) = false;
   bool has_reported_limit_ WEIR_GUARDED_BY(mutex_) = false;
   // What follow_peers() reads: the notes and, for kCustom, the changelogs.

@@ -280,10 +280,10 @@ class App {
   /// Describes the stores that can be queried.
   std::vector<StoreDescription> stores() const;
 
-  /// Returns the instance that holds `key`, assuming the default partitioner.
+  /// Returns the instance that holds the state of the record key `key`.
   ///
   /// Errors: `kNotFound` if there is no such store; `kTimedOut` while the group is rebalancing;
-  /// those of the log.
+  /// `kUnavailable` if several instances can have the key; those of the log.
   template <class K, class V>
   Result<KeyLocation> locate(KvStore<K, V> handle, const std::type_identity_t<K>& key) const {
     std::string bytes;
