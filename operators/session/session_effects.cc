@@ -31,16 +31,19 @@ bool is_new_input(const RecordView& record) {
          !(has(kLaneWakeHeader) || has(kRedriveCount) || has(kQuarantineTicket));
 }
 
-bool points_to_new_input(const RecordView* record) {
-  return is_new_input(*record);
+bool is_new_value(const RecordView& record) {
+  return !record.value.is_null() && is_new_input(record);
 }
 
 }  // namespace
 
+// A handler may give up its record for a newer one, so only those count that it is going to get.
 bool SessionEffects::Scope::has_newer_record() const {
+  const auto counts = shared_->host.drops_tombstones ? is_new_value : is_new_input;
   return runs_ != nullptr &&
-         (std::ranges::any_of(attempt_.waiting.subspan(taken_), points_to_new_input) ||
-          runs_->has_queued(attempt_.run, is_new_input));
+         (std::ranges::any_of(attempt_.waiting.subspan(taken_),
+                              [&](const RecordView* record) { return counts(*record); }) ||
+          runs_->has_queued(attempt_.run, counts));
 }
 
 std::span<const RecordView* const> SessionEffects::Scope::waiting() const {

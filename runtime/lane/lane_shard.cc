@@ -373,8 +373,7 @@ bool LaneShard::has_queued(RunId run, bool (*filter)(const RecordView&)) const {
   const Partition& partition = partitions_[lane.partition];
   // In a later epoch, the queue has the attempt's own record again.
   return nodes_[lane.current].epoch == partition.epoch &&
-         (lane.has(Lane::kSpilled) || has_one_from(lane.head) ||
-          (lane.stashed > 0 && has_one_from(partition.stash_head)));
+         (has_one_from(lane.head) || (lane.stashed > 0 && has_one_from(partition.stash_head)));
 }
 
 void LaneShard::throttle(std::uint32_t number, std::uint32_t epoch) {

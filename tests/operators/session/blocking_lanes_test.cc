@@ -261,6 +261,21 @@ TEST_P(BlockingLanes, ABlockedHandlerSeesANewerRecord) {
   EXPECT_EQ(world_.read("answers")["ok0"], Values{"1"});
 }
 
+TEST_P(BlockingLanes, ATombstoneThatTheyDropIsNoNewerRecord) {
+  create(1);
+  const std::vector<RecordRef> records{
+      {.key = ByteView("ann"), .value = ByteView("London"), .headers = {}},
+      {.key = ByteView("ann"), .value = {}, .headers = {}}};
+  const auto sink = world_.log->make_sink({}).value();
+  ASSERT_TRUE(sink->send(sink->open_topic("requests")->handle, PartitionId(0), records).ok());
+  ASSERT_TRUE(sink->flush().ok());
+  start([](const Message& message, Lane& lane) {
+    EXPECT_FALSE(lane.has_newer_record());
+    return count(message, lane);
+  });
+  EXPECT_TRUE(commits_sessions(1));
+}
+
 TEST_P(BlockingLanes, TheTasksAroundThemRunWhileAStopWaitsForACall) {
   create(1);
   std::atomic<bool> is_stopping{false};

@@ -182,7 +182,7 @@ class LaneRuns {
   /// Selects records. It is called with the engine's lock held.
   using RecordFilter = bool (*)(const RecordView&);
   /// Returns whether the attempt's session has a fetched record after Attempt::waiting that passes
-  /// `filter` or was spilled. Any thread can call it until the attempt finishes.
+  /// `filter` and is not spilled. Any thread can call it until the attempt finishes.
   virtual bool has_queued(RunId /*run*/, RecordFilter /*filter*/) { return false; }
 };
 
