@@ -1,6 +1,7 @@
 #include "operators/app/output_windows.h"
 #include "operators/task/order_plan.h"
 #include "operators/task/time_plan.h"
+#include "operators/upgrade/plan_registry.h"
 #include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/replay_plan.h>
@@ -155,6 +156,19 @@ ReplayPlan plan_replay(const Topology& topology, const AppOptions& options) {
     }
   }
   return replay;
+}
+
+Status copy_partition_history(Backend& stored, Backend& trial,
+                              const std::vector<std::string>& inputs) {
+  PlanRegistry plans(stored);
+  plans.load().ignore("a replay needs only its inputs, and reports a key in two tasks");
+  for (const std::string& name : inputs) {
+    WEIR_TRY_ASSIGN(const TopicDescription topic, trial.admin().describe_topic(name));
+    if (plans.has_grown(topic)) {
+      WEIR_TRY(PlanRegistry(trial).note_input({name, topic.id, plans.partitions_min(topic)}));
+    }
+  }
+  return {};
 }
 
 }  // namespace weir::internal

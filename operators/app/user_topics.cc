@@ -40,7 +40,8 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
         .probe = node.probe,
         .has_own_time_function = time && !time.is_member,
         .is_untimed = node.loads_first,
-        .context_serdes = node.context_serdes};
+        .context_serdes = node.context_serdes,
+        .has_timed_tombstones = time.takes_null_value};
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
     known.is_table = known.is_table && topic.is_table;

@@ -7,7 +7,7 @@ import pathlib
 import random
 import subprocess
 
-from support import BIN, SEED, TIMEOUT, Case, log_bytes, wait_until
+from support import BIN, DATA, SEED, TIMEOUT, Case, log_bytes, wait_until
 
 START = datetime.datetime(2026, 3, 2, 8, tzinfo=datetime.UTC)
 NEVER = "9999"
@@ -59,7 +59,7 @@ def contents(folder):
 
 class ShopCase(Case):
     def command(self, program, *arguments):
-        if program in ("bug", "fixed", "join"):
+        if program in ("bug", "fixed", "join", "both"):
             return [os.path.join(BIN, "replay_program"), program, "--data", self.data, *arguments]
         return super().command(program, *arguments)
 
@@ -85,6 +85,23 @@ class Replays(ShopCase):
         self.assertEqual(self.stderr, "")
         self.lines("fixed", "--replay", "--compare", code=1)
         self.assertEqual(contents(self.data), before)
+
+    def test_removed_input_is_counted_in_all_partitions(self):
+        self.weir("topic", "create", "lines", "--partitions", "3")
+        for partition in "012":
+            self.weir("produce", "lines", "--partition", partition, stdin=b"old\nold\nnew\n")
+            self.weir("topic", "delete-records", "lines", "--partition", partition, "--before", "2")
+        self.assertEqual(self.lines("count_words", "--replay"), ["new\t3"])
+        self.assertIn("lines-0 before offset 2, and 4 offsets of its other partitions", self.stderr)
+
+    def test_compaction_is_noticed_in_a_folder_of_kafka(self):
+        folder = os.path.join(DATA, "log/compaction/after-pass-3")
+        self.lines("count_words", "--replay", "--from-dir", folder, "--topic", "lines=compact-plain")
+        self.assertIn("compact-plain-0: was compacted", self.stderr)
+
+    def test_a_date_that_is_taken_as_milliseconds_is_reported(self):
+        self.lines("fixed", "--read", self.file(self.rows), "--from-time", "20260303")
+        self.assertIn("--from-time 20260303 is a time in 1970", self.stderr)
 
     def test_ranges_equal_the_filtered_whole_run(self):
         self.load("fixed", self.rows)
@@ -238,6 +255,24 @@ class Comparisons(ShopCase):
         self.weir("topic", "create", "empty")
         lines = self.lines("bug", "--replay", "--compare", "--topic", "sales=empty", code=1)
         self.assertEqual(sum(line.startswith("missing\thours") for line in lines), len(hours(self.rows)))
+
+    def test_an_output_that_the_program_lacks_is_a_difference(self):
+        self.load("fixed", self.rows)
+        for topic in ("plans", "events"):
+            self.weir("topic", "create", topic)
+        self.run_program("both", "--until-end")
+        self.assertEqual(self.lines("fixed", "--replay", "--compare", code=1), [])
+        self.assertIn("all results of topic out are missing", self.stderr)
+
+    def test_the_backlog_of_a_stopped_application_hides_no_difference(self):
+        weaker = ("--config", "processing.guarantee=at_least_once")
+        rows = [{"shop": shop, "cents": cents, "at": iso(at)}
+                for at, (shop, cents) in enumerate((("a", -5), ("b", 7), ("a", 1)))]
+        self.load("bug", rows[:2], "--until-end", *weaker)
+        self.load("bug", rows[2:])
+        self.assertEqual(self.lines("bug", "--replay", "--compare", *weaker), [])
+        self.assertEqual(self.lines("fixed", "--replay", "--compare", *weaker, code=1), [])
+        self.assertIn("let it catch up, and compare again", self.stderr)
 
     def test_removed_results_are_named(self):
         self.load("bug", self.rows, "--until-end")

@@ -2,33 +2,54 @@
 
 #include <fmt/format.h>
 
-#include <set>
 #include <string>
 
 namespace weir::main_program {
 namespace {
 
-// Empty if the range lacks no record.
-Result<std::string> gap_in(HistoryLog& history, const TopicPartition& partition,
-                           const OffsetRange& range) {
-  const Offset log_start = history.stored_offsets().at(partition).log_start;
-  if (log_start > Offset(0) && range.start == log_start) {
-    return fmt::format("retention or a deletion has removed the records of {} before offset {}",
-                       partition.to_string(), log_start.value());
+// Empty if no partition of the topic lacks its first records.
+std::string deleted_records_of(HistoryLog& history, const std::string& name) {
+  const std::shared_ptr<const OffsetRanges> ranges = history.admin().ranges();
+  std::string text;
+  std::int64_t others = 0;
+  for (const auto& [partition, range] : *ranges) {
+    const Offset log_start = history.stored_offsets().at(partition).log_start;
+    if (partition.topic != name || log_start <= Offset(0) || range.start != log_start) {
+      continue;
+    }
+    if (text.empty()) {
+      text = fmt::format("retention or a deletion has removed the records of {} before offset {}",
+                         partition.to_string(), log_start.value());
+    } else {
+      others += log_start.value();
+    }
   }
-  WEIR_TRY_ASSIGN(TopicDescription topic, history.admin().describe_topic(partition.topic));
+  return others == 0 ? text
+                     : fmt::format("{}, and {} offsets of its other partitions", text, others);
+}
+
+// Empty if compaction has removed none.
+Result<std::string> compacted_records_of(HistoryLog& history, const std::string& name) {
+  WEIR_TRY_ASSIGN(TopicDescription topic, history.admin().describe_topic(name));
   if (topic.config["cleanup.policy"].find("compact") == std::string::npos) {
     return std::string();
   }
-  std::int64_t missing = range.end.value() - range.start.value();
-  WEIR_TRY(scan_partition(history, partition, [&missing](const RecordView& /*record*/) {
-    --missing;
-    return Status();
-  }));
+  std::int64_t missing = 0;
+  const std::shared_ptr<const OffsetRanges> ranges = history.admin().ranges();
+  for (const auto& [partition, range] : *ranges) {
+    if (partition.topic == name) {
+      missing += range.end.value() - range.start.value();
+      WEIR_TRY(scan_partition(history, partition, [&missing](const RecordView& /*record*/) {
+        --missing;
+        return Status();
+      }));
+    }
+  }
   // Transaction markers take offsets too.
-  return missing == 0 ? ""
-                      : fmt::format("compaction may have removed up to {} of the records of {}",
-                                    missing, partition.to_string());
+  return missing == 0
+             ? ""
+             : fmt::format("compaction may have removed up to {} of the records of topic {}",
+                           missing, name);
 }
 
 }  // namespace
@@ -41,22 +62,11 @@ Status warn_of_gaps(HistoryLog& history, const internal::UserTopics& topics,
                     "transaction or have not been uploaded; replay again later",
                     partition.to_string()));
   }
-  const std::shared_ptr<const OffsetRanges> ranges = history.admin().ranges();
-  std::set<std::string> incomplete;
   for (const auto& [partition, offsets] : history.stored_offsets()) {
     if (offsets.last_stable < offsets.high_watermark) {
       notices.warn(fmt::format(
           "an open transaction hides offsets {} to {} of {}, which the replay leaves out",
           offsets.last_stable.value(), offsets.high_watermark.value() - 1, partition.to_string()));
-    }
-    // A global table has only the last row of each key in a live run too.
-    if (incomplete.contains(partition.topic) || topics.inputs.at(partition.topic).is_global) {
-      continue;
-    }
-    WEIR_TRY_ASSIGN(const std::string gap, gap_in(history, partition, ranges->at(partition)));
-    if (!gap.empty()) {
-      incomplete.insert(partition.topic);
-      notices.warn(gap + ", so the results that depend on them are missing or incomplete");
     }
   }
   for (const auto& [name, topic] : topics.inputs) {
@@ -65,6 +75,13 @@ Status warn_of_gaps(HistoryLog& history, const internal::UserTopics& topics,
           fmt::format("the program writes its input {} itself, so the replay leaves out what other "
                       "producers have written there",
                       name));
+    } else if (!topic.is_global) {  // which has only the last row of each key in a live run too
+      WEIR_TRY_ASSIGN(const std::string compacted, compacted_records_of(history, name));
+      for (const std::string& gap : {deleted_records_of(history, name), compacted}) {
+        if (!gap.empty()) {
+          notices.warn(gap + ", so the results that depend on them are missing or incomplete");
+        }
+      }
     }
   }
   return {};

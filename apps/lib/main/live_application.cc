@@ -57,6 +57,15 @@ bool LiveApplication::writes(const std::string& topic) const {
   });
 }
 
+std::set<std::string> LiveApplication::outputs() const {
+  std::set<std::string> topics;
+  for (const ApplicationPlan::SubTopology& part : plan_.sub_topologies) {
+    topics.insert(part.sink_topics.begin(), part.sink_topics.end());
+  }
+  std::erase_if(topics, [this](const std::string& topic) { return readers_.contains(topic); });
+  return topics;
+}
+
 Result<LiveApplication::Commits> LiveApplication::read_commits() const {
   std::set<std::string> groups{plan_.application_id};
   for (const ApplicationPlan::Lanes& lanes : plan_.lanes) {

@@ -20,6 +20,8 @@ class LiveApplication {
 
   bool is_running() const { return is_running_; }
   bool writes(const std::string& topic) const;
+  // The topics that it writes and does not read.
+  std::set<std::string> outputs() const;
   bool has_lanes() const { return !plan_.lanes.empty(); }
 
   // Up to where all its readers have committed each input. An input that it does not read has no end.

@@ -74,6 +74,7 @@ class TableJudge final : public Judge {
     } else if (is_pending &&
                (agree || have_same_value(stored, pending) || rules().has_input_in_progress)) {
       ++counts().pending;
+      counts().undecided += agree || have_same_value(stored, pending) ? 0 : 1;
     } else {
       report({stored, replayed ? replayed : pending});
     }
@@ -156,6 +157,7 @@ class StreamJudge final : public Judge {
                                   take_first(is_pending ? pending_ : replayed_)};
       if (is_pending && rules().has_input_in_progress) {
         ++counts().pending;
+        ++counts().undecided;
       } else {
         report(difference);
       }

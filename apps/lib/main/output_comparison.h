@@ -27,6 +27,7 @@ struct ComparisonCounts {
   std::uint64_t changed = 0;
   std::uint64_t pending = 0;        // left out, because they are not final
   std::uint64_t differ_so_far = 0;  // open windows among those
+  std::uint64_t undecided = 0;      // others among those, which input in progress may explain
   std::uint64_t copies = 0;         // missing results that equal another stored one
   std::uint64_t repeated = 0;       // left out, because they are stored more than once
 

@@ -58,6 +58,7 @@ Status Replay::open(Backend& stored, const cli::Notices& notices) {
   WEIR_TRY(warn_of_gaps(*history_, trial_.topics, notices));
   WEIR_TRY(create_outputs(stored));
   WEIR_TRY_ASSIGN(log_, log::overlay_topics(*history_, own_));
+  WEIR_TRY(internal::copy_partition_history(stored, *log_, stored_inputs(trial_.topics)));
   const auto trace =
       [this](const StoredDeadLetter& letter) -> Result<std::pair<std::int64_t, std::string>> {
     const TopicPartition source = letter.source.value_or(TopicPartition());

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 namespace weir::main_program {
@@ -87,6 +88,10 @@ class Comparer {
     WEIR_TRY_ASSIGN(result_.losses, run.stop());
     WEIR_TRY(read_replayed(run));
     add_timing_causes();
+    std::ranges::copy_if(
+        live_.outputs(), std::back_inserter(result_.dropped_outputs),
+        [this](const std::string& name) { return !result_.outputs.contains(name); });
+    result_.is_application_running = live_.is_running();
     return std::move(result_);
   }
 

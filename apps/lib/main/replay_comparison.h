@@ -27,6 +27,8 @@ struct ReplayComparison {
   RunLosses losses;
   // What besides a changed program can explain a difference, as clauses.
   std::vector<std::string> other_causes;
+  std::vector<std::string> dropped_outputs;  // only the application writes them
+  bool is_application_running = false;
 };
 
 // Opens and runs the replay. Errors: its own, and those of LiveApplication and of the stored records'

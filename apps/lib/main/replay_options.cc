@@ -4,6 +4,7 @@
 #include "apps/input/date_text.h"
 
 #include <weir/operators/internal/time_zone.h>
+#include <weir/runtime/logger.h>
 
 #include <CLI/CLI.hpp>
 
@@ -28,6 +29,13 @@ CLI::Option* add_time_option(CLI::App& app, const std::string& name, Timestamp& 
       throw CLI::ValidationError(name, parsed.error().message());
     }
     time = *parsed;
+    constexpr Timestamp kYearMs = 365LL * 24 * 3600 * 1000;
+    if (time > 0 && time < kYearMs && text == std::to_string(time)) {
+      WEIR_WARN(
+          "{} {} is a time in 1970, because a number means milliseconds; write a date as "
+          "2026-03-02",
+          name, text);
+    }
   };
   return app.add_option_function<std::string>(name, parse, help)->type_name("TIME");
 }

@@ -109,7 +109,7 @@ std::string summary_of(const ComparisonCounts& counts) {
   return fmt::format("{} equal, {} changed, {} added, {} missing", counts.equal, counts.changed,
                      counts.added, counts.missing) +
          clause(counts.pending, "; left out ", " of open windows or of input in progress") +
-         clause(counts.differ_so_far, ", of which ", " differ so far") +
+         clause(counts.differ_so_far + counts.undecided, ", of which ", " differ so far") +
          clause(counts.repeated, "; left out ", " that were stored more than once");
 }
 
@@ -197,8 +197,19 @@ Result<int> ResultPrinter::print(ReplayComparison& comparison) const {
   if (!common_.quiet) {
     cli::say("{}: {}\n", program_, summary_of(counts));
   }
+  for (const std::string& topic : comparison.dropped_outputs) {
+    cli::say("{}: all results of topic {} are missing, because this program does not write it\n",
+             program_, topic);
+  }
+  const bool is_undecided = counts.undecided > 0 && !comparison.is_application_running;
+  if (is_undecided) {
+    cli::say(
+        "{}: {} of the results differ, but the stopped application may have processed more input "
+        "than it has committed; let it catch up, and compare again\n",
+        program_, counts.undecided);
+  }
   if (counts.differences() == 0 && counts.equal > 0) {
-    return cli::kOk;
+    return is_undecided || !comparison.dropped_outputs.empty() ? cli::kRuntimeFailure : cli::kOk;
   }
   if (counts.differences() == 0) {
     cli::say(

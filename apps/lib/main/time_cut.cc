@@ -26,8 +26,9 @@ Result<Timestamp> event_time_of(const RecordView& record, const TopicPartition& 
   if (!topic.has_payload_time) {
     return record.timestamp;
   }
-  const Result<Timestamp> time =
-      record.value.is_null() ? kNoTimestamp : topic.probe(record, partition, &serdes);
+  const Result<Timestamp> time = record.value.is_null() && !topic.has_timed_tombstones
+                                     ? kNoTimestamp
+                                     : topic.probe(record, partition, &serdes);
   return time.ok() || is_serde_outage(time.error().code()) ? time : kNoTimestamp;
 }
 

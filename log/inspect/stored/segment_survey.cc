@@ -49,6 +49,7 @@ struct Piece {
   std::vector<Event> events;
   std::vector<EpochStart> epochs;
   bool has_holes = false;  // that no damage explains: compaction
+  bool has_sparse_batches = false;
   Status status;
 };
 
@@ -78,6 +79,7 @@ class PieceWalk {
   Status add(const WalkedBatch& batch) {
     const BatchHeader& header = batch.header;
     piece_.has_holes |= header.base_offset > piece_.next_offset;
+    piece_.has_sparse_batches |= header.records_count <= header.last_offset_delta;
     piece_.next_offset = header.next_offset();
     note_epoch(piece_.epochs, header);
     add_to_run(batch);
@@ -170,6 +172,7 @@ class Surveyor {
     for (Piece& piece : pieces_) {
       WEIR_TRY(std::move(piece.status));
       compacted_ |= piece.has_holes;
+      out_.shows_compaction |= compacted_ || piece.has_sparse_batches;
     }
     out_.first = pieces_.front().base;
     out_.end = out_.first;

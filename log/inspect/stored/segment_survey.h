@@ -32,6 +32,7 @@ struct Survey {
   std::vector<LostOffsets> lost;
   std::string tail;
   TransactionEnds transactions;
+  bool shows_compaction = false;
 };
 
 struct SurveyOptions {

@@ -32,6 +32,7 @@ class StoredPartition {
     LeaderEpoch leader_epoch = kNoLeaderEpoch;    // of the metadata; no batch has a later one
     bool compacted = false;                       // holes between segments are no loss
     const LogCheckpoints* checkpoints = nullptr;  // used only by open(); may be null
+    bool warns_of_compaction = false;             // for a topic whose settings do not show it
   };
   using Fetched = StoredBatches;
 

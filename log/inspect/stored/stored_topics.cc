@@ -102,6 +102,8 @@ Result<std::shared_ptr<StoredPartition>> StoredTopics::open_partition(const Topi
   options.compacted =
       folder_.checkpoints.cleaned.contains(name) ||
       (policy != config.end() && policy->second.find("compact") != std::string::npos);
+  options.warns_of_compaction =
+      !topic.config.contains("cleanup.policy") && !folder_.checkpoints.written_only_by_weir;
   Result<std::shared_ptr<StoredPartition>> opened =
       StoredPartition::open(files_, std::move(options));
   if (Status whole = opened.ok() ? add_history(**opened, topic) : opened.status(); !whole.ok()) {

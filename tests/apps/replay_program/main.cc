@@ -60,5 +60,8 @@ int main(int argc, char** argv) {
   } else {
     replay_program::add_sums(builder, job == "bug");
   }
+  if (job == "both") {
+    replay_program::add_join(builder);
+  }
   return weir::run_main(argc - 1, argv + 1, std::move(builder).build(), {.application_id = "shop"});
 }

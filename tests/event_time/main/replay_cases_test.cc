@@ -1,10 +1,12 @@
 #include "apps/lib/main/time_cut.h"
+#include "operators/upgrade/plan_registry.h"
 #include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
 #include <weir/main/replay.h>
 #include <weir/registry/builtin_registry.h>
 #include <weir/runtime/internal/temporary_directory.h>
+#include <weir/runtime/murmur2.h>
 #include <weir/state/schemas/avro_serde.h>
 
 #include <gmock/gmock.h>
@@ -54,7 +56,7 @@ class ReplayCases : public ::testing::Test {
   }
 
   Backend& log() { return *log_; }
-  static void send(RecordSink& sink, ByteView value, Timestamp time) {
+  static void send(RecordSink& sink, NullableBytes value, Timestamp time) {
     const RecordRef record{.key = ByteView("k"), .value = value, .timestamp = time, .headers = {}};
     EXPECT_TRUE(
         succeeds(sink.send(sink.open_topic("words").value().handle, PartitionId(0), {&record, 1})));
@@ -88,6 +90,40 @@ TEST_F(ReplayCases, MoveUnevenOffsetsBackToAPrefixOfTheMerge) {
   EXPECT_TRUE(succeeds(cut_merge_before(*history, committed, {.inputs = {{"pair", {}}}}, {})));
   EXPECT_EQ(history->admin().ranges()->at({"pair", PartitionId(0)}).end, Offset(2));
   EXPECT_EQ(history->admin().ranges()->at({"pair", PartitionId(1)}).end, Offset(1));
+}
+
+// Apache Kafka keeps no record of a growth, but the plans of its applications do.
+TEST_F(ReplayCases, KeepAKeyInOneTaskAcrossAGrowthThatOnlyAPlanShows) {
+  ASSERT_TRUE(log().admin().create_topic({"grown", 4, {{"retention.ms", "-1"}}}).ok());
+  const Uuid id = log().admin().describe_topic("grown").value().id;
+  ASSERT_TRUE(succeeds(internal::PlanRegistry(log()).note_input({"grown", id, 2})));
+  const std::unique_ptr<RecordSink> sink = log().make_sink({}).value();
+  for (int i = 0; i < 40; ++i) {
+    const Text key = std::to_string(i % 20);
+    const RecordRef record{
+        .key = ByteView(key), .value = ByteView("v"), .timestamp = i, .headers = {}};
+    EXPECT_TRUE(succeeds(sink->send(sink->open_topic("grown").value().handle,
+                                    partition_for_key(key, i < 20 ? 2 : 4), {&record, 1})));
+  }
+  EXPECT_TRUE(sink->flush().ok());
+  constexpr Topic<Text, std::int64_t> kCounts{"counts"};
+  StreamBuilder builder;
+  builder.from(Topic<Text, Text>{"grown"}).group_by_key().count({"counts"}).to_stream().to(kCounts);
+  EXPECT_EQ(values_of(run_replay(std::move(builder).build(), log()).value(), kCounts),
+            std::vector<std::int64_t>(20, 2));
+}
+
+TEST_F(ReplayCases, ShowARowThatIsDeletedAfterTheRange) {
+  append("row", 1000);
+  send(*log().make_sink({}).value(), {}, 1000);
+  StreamBuilder builder;
+  builder
+      .table_from(Topic<Text, std::optional<Text>>{"words"}, KvStore<Text, Text>{"rows"},
+                  [](const std::optional<Text>& row) -> Timestamp { return row ? 1000 : 9000; })
+      .to_stream()
+      .to(kCopies);
+  const FileRun run = run_replay(std::move(builder).build(), log(), {}, {.to_time = 5000}).value();
+  EXPECT_THAT(values_of(run, kCopies), ElementsAre("row"));
 }
 
 TEST_F(ReplayCases, DecodeAvroAndRegisterNoSchema) {
@@ -135,9 +171,9 @@ TEST_F(ReplayCases, ReadOnlyCommittedRecordsAndNameWhatTheyLack) {
   append("plain", 2000);
   const auto feed = log().make_sink({.client_id = {}, .transactional_id = "feed"}).value();
   ASSERT_TRUE(succeeds(feed->begin()));
-  send(*feed, "aborted", 3000);
+  send(*feed, ByteView("aborted"), 3000);
   ASSERT_TRUE(feed->end(false).ok() && feed->begin().ok());
-  send(*feed, "open", 4000);
+  send(*feed, ByteView("open"), 4000);
   append("behind", 5000);
   ASSERT_TRUE(succeeds(log().admin().delete_records({"words", PartitionId(0)}, Offset(1))));
   StreamBuilder builder;

@@ -37,4 +37,9 @@ struct ReplayPlan {
 
 ReplayPlan plan_replay(const Topology& topology, const AppOptions& options);
 
+// Tells the applications on `trial` how few partitions those on `stored` have seen in its inputs, so
+// that the records of a key from before and after a growth reach one task. It only reads `stored`.
+Status copy_partition_history(Backend& stored, Backend& trial,
+                              const std::vector<std::string>& inputs);
+
 }  // namespace weir::internal

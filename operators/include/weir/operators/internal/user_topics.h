@@ -22,6 +22,7 @@ struct UserTopic {
   bool has_own_time_function = false;  // the probe calls a function of the program
   bool is_untimed = false;             // an input that is read before all others
   ContextSerdes context_serdes = {};   // of an output
+  bool has_timed_tombstones = false;   // the probe also takes a null value
 };
 
 // The topics that a topology names, without its internal ones, and what a run on files must know.
