@@ -20,6 +20,15 @@ NodeLifecycle::NodeLifecycle(NodeContext& context, Quorum& quorum)
 
 void NodeLifecycle::start() {
   context_.control.every(context_.config.heartbeat_interval, [this] { contact_controller(); });
+  // The controller's own lease is little longer than an election timeout.
+  if (const Duration renewal = context_.config.election_timeout / 2;
+      renewal < context_.config.heartbeat_interval) {
+    context_.control.every(renewal, [this] {
+      if (quorum_.is_active()) {
+        contact_controller();
+      }
+    });
+  }
   on_applied();
   contact_controller();
 }

@@ -135,6 +135,25 @@ TEST_F(NodeBroker, ALeaderThatIsCutOffListsNoOffsetsOnceItHasASuccessor) {
   }
 }
 
+TEST(SlowHeartbeats, DoNotKeepTheControllerFromListingOffsets) {
+  sim::ClusterShape shape;
+  shape.timing.heartbeat_interval = ms(4000);
+  shape.timing.session_timeout = ms(9000);
+  sim::Simulation simulation(1);
+  sim::SimCluster cluster(simulation, shape);
+  cluster.settle();
+  const NodeId controller = cluster.controller();
+  cluster.create_topic({.name = "t"}, {{controller, 1 + (controller % 3)}});
+  const Client client{cluster.node(controller).broker().connect({})};
+  for (int step = 0; step < 20; ++step) {
+    simulation.run_for(ms(500));
+    auto pending = client.send(wire::ListOffsetsRequest{.topics = {{"t", {{}}}}},
+                               broker_test::usual_version<wire::ListOffsetsRequest>());
+    ASSERT_TRUE(simulation.run_until([&] { return pending.is_ready(); }, ms(1000)));
+    EXPECT_EQ(pending.get().topics.at(0).partitions.at(0).error_code, 0);
+  }
+}
+
 TEST_F(NodeBroker, DamageThatAReplicaCanRepairIsRetriable) {
   ASSERT_EQ(produce(1, write(-1)), 0);
   sim::SimNode& leader = cluster.node(1);
