@@ -253,7 +253,9 @@ void InputScheduler::confirm(const Confirmation& asked, std::span<const Offset> 
     input.earlier_end = std::exchange(input.known_end, ends[i]);
     input.is_end_outdated = false;
     if (!in_round.contains(input.spec.task)) {
-      input.round_position = std::max(input.asked_position, input.earlier_end);
+      // Not the records of an open transaction, which may still write to another input.
+      input.round_position =
+          std::max(input.asked_position, std::min(input.earlier_end, input.readable_end));
       input.round_end = ends[i];
     }
   }
