@@ -97,7 +97,7 @@ class Replays(ShopCase):
     def test_compaction_is_noticed_in_a_folder_of_kafka(self):
         folder = os.path.join(DATA, "log/compaction/after-pass-3")
         self.lines("count_words", "--replay", "--from-dir", folder, "--topic", "lines=compact-plain")
-        self.assertIn("compact-plain-0: was compacted", self.stderr)
+        self.assertIn("compact-plain-0: is compacted", self.stderr)
 
     def test_a_date_that_is_taken_as_milliseconds_is_reported(self):
         self.lines("fixed", "--read", self.file(self.rows), "--from-time", "20260303")

@@ -88,9 +88,11 @@ class Comparer {
     WEIR_TRY_ASSIGN(result_.losses, run.stop());
     WEIR_TRY(read_replayed(run));
     add_timing_causes();
-    std::ranges::copy_if(
-        live_.outputs(), std::back_inserter(result_.dropped_outputs),
-        [this](const std::string& name) { return !result_.outputs.contains(name); });
+    std::ranges::copy_if(live_.outputs(), std::back_inserter(result_.dropped_outputs),
+                         [this](const std::string& name) {
+                           return !result_.outputs.contains(name) &&
+                                  !replay_.trial().topics.chosen_outputs.has_value();
+                         });
     result_.is_application_running = live_.is_running();
     return std::move(result_);
   }

@@ -111,7 +111,7 @@ Result<std::shared_ptr<StoredPartition>> StoredPartition::open(FileSystem& files
   survey.lost.clear();
   report.tail = survey.tail;
   if (options.warns_of_compaction && survey.shows_compaction) {
-    report.warnings.emplace_back("was compacted, so earlier records of its keys may be missing");
+    report.warnings.emplace_back("is compacted, so earlier records of its keys may be missing");
   }
   if (options.checkpoints != nullptr) {
     add_lost_ends(files, *options.checkpoints, report);
