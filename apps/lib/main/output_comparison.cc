@@ -74,7 +74,7 @@ class TableJudge final : public Judge {
     } else if (is_pending &&
                (agree || have_same_value(stored, pending) || rules().has_input_in_progress)) {
       ++counts().pending;
-      counts().undecided += agree || have_same_value(stored, pending) ? 0 : 1;
+      counts().undecided += agree || have_same_value(stored, pending) ? 0U : 1U;
     } else {
       report({stored, replayed ? replayed : pending});
     }
