@@ -195,8 +195,8 @@ Status KafkaGroup::deliver(const Rebalance& rebalance) {
   }
   inheritance_check_.reset();
   if (rebalance.kind == Rebalance::Kind::kAssigned) {
-    if (std::exchange(may_inherit_, false) && is_replaceable() && !options_.instance_id.empty() &&
-        !rebalance.partitions.empty()) {
+    if (std::exchange(may_inherit_, false) && member_->is_cooperative() &&
+        !options_.instance_id.empty() && !rebalance.partitions.empty()) {
       inheritance_check_.emplace(kSecondRoundWait);
     }
     switches_ = 0;
