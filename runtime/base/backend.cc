@@ -13,4 +13,12 @@ Result<std::vector<PartitionOffsets>> Admin::list_partition_offsets(
   return all;
 }
 
+Status Admin::delete_partition_records(
+    std::span<const std::pair<TopicPartition, Offset>> partitions) {
+  for (const auto& [partition, before] : partitions) {
+    WEIR_TRY(delete_records(partition, before));
+  }
+  return {};
+}
+
 }  // namespace weir

@@ -102,7 +102,7 @@ struct AppOptions {
   /// `application.server`: the `HOST:PORT` that `App::locate()` returns for this instance.
   std::string application_server = {};
   /// `session.timeout.ms`: the time after which the group removes a silent instance.
-  std::int64_t session_timeout_ms = 45'000;
+  std::int64_t session_timeout_ms = 10'000;
   /// `max.poll.interval.ms`. With 0, it is 5 minutes on Kafka and unlimited on the embedded log.
   std::int64_t max_poll_interval_ms = 0;
   /// `state.cleanup.delay.ms`: how long the state of a task that has moved away stays on disk.
@@ -227,12 +227,18 @@ class App {
 
   /// Stops reading, commits what was processed, writes final checkpoints and joins the threads.
   /// Work that is unfinished at the deadline is dropped, and is repeated after the next start.
+  /// If other instances are running, its tasks first continue until those have restored their
+  /// state. Half of the deadline, and at most 30 seconds, is kept for the rest.
   ///
   /// Errors: `kTimedOut`, or that of the last commit.
   Status stop(Duration deadline);
   /// Returns a deadline for `stop()` that allows the handlers of lanes
-  /// `session.rebalance.drain.max.ms`. It is zero without lanes.
+  /// `session.rebalance.drain.max.ms`, and other instances five minutes to restore the state of this
+  /// one's tasks. It is zero if there are neither.
   Duration hand_over_max() const;
+  /// Returns why a rolling deployment should not stop the next instance yet, such as a task whose
+  /// state this instance is still restoring. It is empty once the instance runs its share of tasks.
+  std::vector<std::string> readiness_problems() const;
 
   /// Returns a watch for the records that are in the input topics now. It leaves out the records
   /// behind another producer's open transaction, with a warning.
@@ -306,8 +312,8 @@ class App {
 /// Runs an application as a program of its own, on the system's clock and files with one background
 /// thread, until `SIGINT`, `SIGTERM` or an error.
 ///
-/// It allows 10 seconds for stopping, or what `session.rebalance.drain.max.ms` of its lanes needs,
-/// and then waits for running handlers. A second signal ends the process at once.
+/// It allows 10 seconds for stopping, or `App::hand_over_max()` if that is longer, and then waits for
+/// running handlers. A second signal ends the process at once.
 ///
 /// Errors: those of `App::start()`, `App::error()` and `App::stop()`.
 ///

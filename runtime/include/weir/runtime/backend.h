@@ -248,6 +248,11 @@ class Admin {
   /// requests.
   virtual Result<std::vector<PartitionOffsets>> list_partition_offsets(
       std::span<const TopicPartition> partitions);
+
+  /// Calls delete_records() for several partitions, each with its `before`. A remote backend sends
+  /// one request to each leader. After an error, some of the partitions may have been changed.
+  virtual Status delete_partition_records(
+      std::span<const std::pair<TopicPartition, Offset>> partitions);
 };
 
 /// Identifies a group member in a transaction. Pass it on unchanged.
