@@ -78,6 +78,7 @@ weir_proto(state state/checkpoint/position_record.proto)
 weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf)
 target_compile_definitions(weir_operators PRIVATE WEIR_ZONEINFO_DIR="${WEIR_ZONEINFO_DIR}")
 weir_proto(operators operators/plan/recorded_plan.proto)
+weir_proto(operators operators/instances/assignment.proto)
 
 if(WEIR_DEMO_ONLY)
   add_subdirectory(apps)

@@ -1,5 +1,6 @@
 #include "operators/app/app_call.h"
 #include "operators/app/app_core.h"
+#include "operators/app/assignment_runner.h"
 #include "operators/app/drain_watch.h"
 #include "operators/app/global_runner.h"
 #include "operators/app/lanes_runtime.h"
@@ -169,6 +170,9 @@ Status App::Impl::open() {
     runners_.push_back(lanes_->make_runner(count + i));
   }
   runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_, recorder_));
+  if (core_.peers().has_groups()) {
+    runners_.push_back(std::make_unique<internal::AssignmentRunner>(core_));
+  }
   if (!core_.plan().global_tables.empty()) {  // last, so that it is destroyed after the tasks
     auto globals = std::make_unique<internal::GlobalRunner>(core_, *registry_);
     WEIR_TRY_ASSIGN(core_.global_stores(), globals->load());
@@ -397,13 +401,27 @@ Status App::stop(Duration deadline) {
 }
 
 Duration App::hand_over_max() const {
-  Duration longest = Duration::zero();
+  // The rest of the stop gets 30 seconds.
+  constexpr Duration kStateHandOver = std::chrono::minutes(5) + std::chrono::seconds(30);
+  Duration longest = impl_->core().can_hand_over() ? kStateHandOver : Duration::zero();
   for (const internal::PlanNode& node : impl_->core().plan().nodes) {
     if (node.lanes != nullptr) {
       longest = std::max(longest, session_hand_over_max(node.lanes->options.lanes));
     }
   }
   return longest;
+}
+
+std::vector<std::string> App::readiness_problems() const {
+  if (const AppState now = state(); now != AppState::kRunning) {
+    return {fmt::format("the application is {}", app_state_name(now))};
+  }
+  const auto outlook = impl_->core().board().outlook();
+  if (outlook == nullptr || outlook->warm_ups.empty()) {
+    return {};
+  }
+  return {fmt::format("this instance is restoring the state of {} tasks that move to it",
+                      outlook->warm_ups.size())};
 }
 
 Result<std::unique_ptr<DrainWatch>> App::watch_drain() {

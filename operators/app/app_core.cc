@@ -24,7 +24,8 @@ namespace weir::internal {
 
 namespace {
 
-constexpr Duration kTopicCheckInterval = std::chrono::milliseconds(100);
+constexpr Duration kHandOverRenewal = std::chrono::seconds(5);
+constexpr Duration kPeerCommitsKept = std::chrono::minutes(1);
 // No cache answers for a remote topic that grows in order. A growth takes longer than this.
 constexpr Duration kOrderedGrowthCheckInterval = std::chrono::milliseconds(500);
 
@@ -92,13 +93,11 @@ Status AppCore::open() {
   }
   {
     const MutexLock lock(mutex_);
-    slots_.resize(watcher_slot() + 1);
-    for (Slot& slot : slots_) {
-      slot.released = wanted_generation_;
-    }
-    state_ = AppState::kRebalancing;
+    supervisor_.open(first_lanes_slot(), lanes_.size(), options_.manual_stepping);
     summary_.process_id = peers_.process_id();
   }
+  board_.with(
+      [this](AssignmentBoard::State& state) { state.claims = TaskClaims(first_lanes_slot()); });
   return rebalance();
 }
 
@@ -136,12 +135,14 @@ Result<std::unique_ptr<StoreLifecycle>> AppCore::open_store(const StorePool::Id&
 
 std::size_t AppCore::task_count() const {
   const MutexLock lock(mutex_);
-  return missing_.empty() && !slots_.empty() ? slots_[watcher_slot()].assignment.tasks.size() : 0;
+  return supervisor_.inputs().missing.empty() ? supervisor_.tasks().size() : 0;
 }
 
 AppCore::Summary AppCore::summary() const {
   const MutexLock lock(mutex_);
-  return summary_;
+  Summary summary = summary_;
+  summary.rebalances = supervisor_.rebalances();
+  return summary;
 }
 
 std::vector<RecordedState> AppCore::states() const {
@@ -151,181 +152,154 @@ std::vector<RecordedState> AppCore::states() const {
 
 // ---- threads ---------------------------------------------------------------------------------
 
-// Lanes serve the other sessions while they wait for a long call, and need the tasks around them.
-bool AppCore::tasks_stop() const {
-  if (!stop_.is_requested || stop_.aborts || options_.manual_stepping || slots_.empty()) {
-    return stop_.is_requested;
+bool AppCore::update(const std::function<bool(Supervisor&)>& change) {
+  AppState before = AppState::kCreated;
+  AppState after = before;
+  {
+    const MutexLock lock(mutex_);
+    before = supervisor_.state();
+    if (!change(supervisor_)) {
+      return false;
+    }
+    after = supervisor_.state();
+    note_activity();
+    changed_.notify_all();
   }
-  const auto lanes = std::span(slots_).subspan(first_lanes_slot(), lanes_.size());
-  return std::ranges::all_of(lanes, &Slot::stopped) || now() >= stop_.tasks_at;
+  if (after != before) {
+    WEIR_DEBUG("application state changed application={} state={}", options_.application_id,
+               app_state_name(after));
+  }
+  return true;
 }
 
 AppCore::Directive AppCore::directive(std::size_t worker, std::uint64_t adopted) {
   const MutexLock lock(mutex_);
-  const bool is_lanes = worker >= first_lanes_slot() && worker < watcher_slot();
-  const bool stops = state_ == AppState::kError || (is_lanes ? stop_.is_requested : tasks_stop());
-  Directive directive{wanted_generation_, stops, stop_.aborts, stop_.deadline, {}};
-  const Slot& slot = slots_[worker];
-  if (adopted != wanted_generation_ && slot.assignment.generation == wanted_generation_) {
-    directive.assignment = slot.assignment;
-  }
-  return directive;
+  return supervisor_.directive(worker, adopted, now());
 }
 
 void AppCore::released(std::size_t worker, std::uint64_t generation) {
   const MutexLock lock(mutex_);
-  slots_[worker].released = generation;
+  supervisor_.released(worker, generation);
 }
 
 void AppCore::running(std::size_t worker, std::uint64_t generation) {
-  bool changed = false;
-  {
-    const MutexLock lock(mutex_);
-    changed = std::exchange(slots_[worker].running, generation) != generation && settle_state();
-  }
-  log_state(changed);
+  update([&](Supervisor& supervisor) { return supervisor.running(worker, generation); });
 }
 
 void AppCore::stopped(std::size_t worker, Status outcome) {
   const MutexLock lock(mutex_);
-  slots_[worker].stopped = true;
-  if (stop_outcome_.ok()) {
-    stop_outcome_ = std::move(outcome);
-  }
+  supervisor_.stopped(worker, std::move(outcome));
   changed_.notify_all();
-}
-
-bool AppCore::settle_state() {
-  if (state_ != AppState::kRebalancing && state_ != AppState::kRunning) {
-    return false;
-  }
-  const bool all_run = std::all_of(
-      slots_.begin(), slots_.end(),
-      [wanted = wanted_generation_](const Slot& slot) { return slot.running == wanted; });
-  const AppState next = all_run && missing_.empty() ? AppState::kRunning : AppState::kRebalancing;
-  const bool changed = next != state_;
-  summary_.rebalances += changed && next == AppState::kRebalancing ? 1 : 0;
-  state_ = next;
-  note_activity();
-  changed_.notify_all();
-  return changed;
-}
-
-void AppCore::log_state(bool changed) const {
-  if (changed) {
-    WEIR_DEBUG("application state changed application={} state={}", options_.application_id,
-               app_state_name(state()));
-  }
-}
-
-bool AppCore::all_released() const {
-  return std::all_of(slots_.begin(), slots_.end(), [wanted = wanted_generation_](const Slot& slot) {
-    return slot.released == wanted;
-  });
 }
 
 void AppCore::publish_commit(const std::vector<std::pair<TopicPartition, Offset>>& offsets,
                              std::size_t slot) {
-  const MutexLock lock(mutex_);
-  for (const auto& [partition, offset] : offsets) {
-    committed_[partition][slot] = offset;
+  commits_.publish(offsets, slot);
+  if (!offsets.empty()) {
     note_activity();
   }
 }
 
-void AppCore::advance_commits(std::span<const PartitionOffset> offsets, std::size_t slot) {
-  const MutexLock lock(mutex_);
-  for (const auto& [partition, committed] : offsets) {
-    if (const auto found = readers_.find(partition.topic);
-        found != readers_.end() && found->second.contains(slot)) {
-      Offset& known = committed_[partition][slot];
-      if (committed.offset > known) {
-        known = committed.offset;
-        note_activity();
-      }
-    }
+std::map<TopicPartition, Offset> AppCore::committed_offsets() {
+  if (!needs_peer_commits()) {
+    note_activity();
   }
+  needs_commits_until_ = now() + kPeerCommitsKept;
+  return commits_.all();
 }
 
-std::optional<Offset> AppCore::least(const TopicPartition& partition,
-                                     const std::map<std::size_t, Offset>& committed) const {
-  const auto readers = readers_.find(partition.topic);
-  if (readers == readers_.end() || committed.size() < readers->second.size()) {
-    return std::nullopt;
-  }
-  return std::ranges::min_element(committed, {}, [](const auto& entry) { return entry.second; })
-      ->second;
+// A repartition topic with several readers is purged up to the slowest, wherever that runs.
+bool AppCore::needs_peer_commits() const {
+  return now() < needs_commits_until_.load() || end_of_input_.is_draining() ||
+         std::ranges::any_of(
+             readers_,
+             [this](const auto& topic) {
+               return is_repartition(topic.first) && topic.second.size() > 1;
+             });
 }
 
-std::map<TopicPartition, Offset> AppCore::committed_offsets() const {
-  const MutexLock lock(mutex_);
-  std::map<TopicPartition, Offset> offsets;
-  for (const auto& [partition, committed] : committed_) {
-    if (const std::optional<Offset> all = least(partition, committed); all.has_value()) {
-      offsets.emplace(partition, *all);
+Result<GroupView> AppCore::describe_tasks(const std::string& group) {
+  const bool is_of_tasks = group == options_.application_id;
+  if (is_of_tasks && peers_.has_rivals()) {
+    if (const auto outlook = board_.outlook()) {
+      return outlook->view;
     }
   }
-  return offsets;
+  WEIR_TRY_ASSIGN(GroupView view, peers_.describe(group));
+  if (is_of_tasks && peers_.has_rivals()) {
+    view.claimants.emplace();  // none is known yet
+  }
+  return view;
 }
 
 void AppCore::fail(Error error) {
   const std::string text = plain_error_text(error);
-  {
-    const MutexLock lock(mutex_);
-    if (!error_.ok() || state_ == AppState::kNotRunning) {
-      return;
-    }
-    error_ = std::move(error);
-    state_ = AppState::kError;
-    changed_.notify_all();
+  if (update([&](Supervisor& supervisor) { return supervisor.fail(std::move(error)); })) {
+    WEIR_ERROR("application stopped with an error application={} error=\"{}\"",
+               options_.application_id, text);
   }
-  WEIR_ERROR("application stopped with an error application={} error=\"{}\"",
-             options_.application_id, text);
 }
 
 AppState AppCore::state() const {
   const MutexLock lock(mutex_);
-  return state_;
+  return supervisor_.state();
 }
 
 Status AppCore::error() const {
   const MutexLock lock(mutex_);
-  return error_;
+  return supervisor_.error();
 }
 
 void AppCore::set_state(AppState state) {
   const MutexLock lock(mutex_);
-  if (state_ != AppState::kError) {
-    state_ = state;
-  }
+  supervisor_.set_state(state);
   changed_.notify_all();
 }
 
 void AppCore::request_stop(bool abort, MonotonicTime deadline) {
-  constexpr Duration kTasksStopTime = std::chrono::seconds(30);
+  continue_hand_over();
   const MutexLock lock(mutex_);
-  stop_ = {.is_requested = true,
-           .aborts = stop_.aborts || abort,
-           .deadline = deadline,
-           .tasks_at = deadline - std::min<Duration>((deadline - now()) / 2, kTasksStopTime)};
+  supervisor_.request_stop(abort, deadline, now());
   changed_.notify_all();
+}
+
+// The tasks of a static member wait for its return.
+bool AppCore::can_hand_over() {
+  return options_.group_instance_id.empty() && board_.with([](const AssignmentBoard::State& state) {
+    return state.outlook != nullptr && state.outlook->has_successors && state.claims.claims_state();
+  });
+}
+
+bool AppCore::is_handing_over() const {
+  const MutexLock lock(mutex_);
+  return supervisor_.is_handing_over(now());
+}
+
+void AppCore::continue_hand_over() {
+  const Duration time = can_hand_over() ? kHandOverRenewal : Duration::zero();
+  const MutexLock lock(mutex_);
+  supervisor_.hand_over_until(now() + time, now());
+}
+
+bool AppCore::tasks_stop() const {
+  const MutexLock lock(mutex_);
+  return supervisor_.state() == AppState::kError || supervisor_.tasks_stop(now());
 }
 
 bool AppCore::all_running() const {
   const MutexLock lock(mutex_);
-  return std::ranges::count(slots_, wanted_generation_, &Slot::running) == std::ssize(slots_);
+  return supervisor_.all_running();
 }
 
 Status AppCore::stop_outcome() const {
   const MutexLock lock(mutex_);
-  return stop_outcome_;
+  return supervisor_.stop_outcome();
 }
 
 bool AppCore::wait_stopped(Duration timeout) {
   const MonotonicTime deadline = now() + timeout;
   const MutexLock lock(mutex_);
-  const auto is_stopped = [](const Slot& slot) { return slot.stopped; };
-  while (!std::all_of(slots_.begin(), slots_.end(), is_stopped)) {
+  while (!supervisor_.all_stopped()) {
     const Duration left = deadline - now();
     if (left <= Duration(0)) {
       return false;
@@ -337,7 +311,8 @@ bool AppCore::wait_stopped(Duration timeout) {
 
 void AppCore::wait_for_news(Duration timeout) {
   const MutexLock lock(mutex_);
-  if (!tasks_stop() && state_ != AppState::kError && timeout > Duration(0)) {
+  if (!supervisor_.tasks_stop(now()) && supervisor_.state() != AppState::kError &&
+      timeout > Duration(0)) {
     changed_.wait_for(mutex_, timeout);
   }
 }
@@ -345,27 +320,21 @@ void AppCore::wait_for_news(Duration timeout) {
 // ---- topics ----------------------------------------------------------------------------------
 
 void AppCore::topic_gone(const std::string& topic) {
-  bool changed = false;
-  {
-    const MutexLock lock(mutex_);
-    // Offsets of the topic that is gone say nothing about one that is made later.
-    std::erase_if(committed_, [&](const auto& entry) { return entry.first.topic == topic; });
-    if (!missing_.insert(topic).second) {
-      return;
-    }
-    changed = settle_state();
+  // Offsets of the topic that is gone say nothing about one that is made later.
+  commits_.forget([&](const std::string& name) { return name == topic; });
+  if (update([&](Supervisor& supervisor) { return supervisor.topic_gone(topic); })) {
+    WEIR_WARN(
+        "input topic was deleted application={} topic={}: its state is kept, and it is read "
+        "from 0 when it is recreated",
+        options_.application_id, topic);
   }
-  WEIR_WARN(
-      "input topic was deleted application={} topic={}: its state is kept, and it is read "
-      "from 0 when it is recreated",
-      options_.application_id, topic);
-  log_state(changed);
 }
 
 bool AppCore::is_current(const std::string& topic, const Uuid& id) const {
   const MutexLock lock(mutex_);
-  const auto known = known_inputs_.find(topic);
-  return known == known_inputs_.end() || known->second.is_zero() || known->second == id;
+  const std::map<std::string, Uuid>& ids = supervisor_.inputs().known;
+  const auto known = ids.find(topic);
+  return known == ids.end() || known->second.is_zero() || known->second == id;
 }
 
 void AppCore::check_input(const std::string& topic, const Uuid& id) {
@@ -375,39 +344,21 @@ void AppCore::check_input(const std::string& topic, const Uuid& id) {
 }
 
 void AppCore::request_rebalance() {
-  bool changed = false;
-  {
-    const MutexLock lock(mutex_);
-    if (assigned_generation_ != wanted_generation_) {
-      return;
-    }
-    ++wanted_generation_;
-    changed = settle_state();
-  }
-  log_state(changed);
+  update(&Supervisor::request_rebalance);
 }
 
 void AppCore::supervise() {
   if (peers_.is_order_outdated()) {
     request_rebalance();
   }
-  bool is_rebalance = false;
-  {
+  const Supervisor::Duty duty = [this] {
     const MutexLock lock(mutex_);
-    if (supervising_ || stop_.is_requested ||
-        (state_ != AppState::kRebalancing && state_ != AppState::kRunning)) {
-      return;
-    }
-    is_rebalance =
-        assigned_generation_ != wanted_generation_ && all_released() && now() >= next_rebalance_;
-    const bool is_check = now() >= next_check_;
-    if (!is_rebalance && !is_check) {
-      return;
-    }
-    supervising_ = true;
-    next_check_ = now() + kTopicCheckInterval;
+    return supervisor_.begin_duty(now());
+  }();
+  if (duty == Supervisor::Duty::kNone) {
+    return;
   }
-  if (is_rebalance) {
+  if (duty == Supervisor::Duty::kAssign) {
     if (Status done = rebalance(); !done.ok()) {
       handle_rebalance_failure(std::move(done).error());
     }
@@ -416,11 +367,12 @@ void AppCore::supervise() {
   } else {
     check_missing_topics();
     follow_peers();
-    time_monitor_.warn([this](const TopicPartition& input) { return lead_of(input); });
+    time_monitor_.warn([this] { return describe_tasks(options_.application_id); },
+                       [this](const TopicPartition& input) { return lead_of(input); });
     retention_.check(time_monitor_.take_oldest_times());
   }
   const MutexLock lock(mutex_);
-  supervising_ = false;
+  supervisor_.end_duty();
 }
 
 bool AppCore::may_skip_check(MonotonicTime checked_at, Duration pause_max) const {
@@ -482,7 +434,7 @@ TopicPartition AppCore::lead_of(const TopicPartition& input) const {
     first.partition = PartitionId(input.partition.value() % families);
   }
   const MutexLock lock(mutex_);
-  for (const TaskSpec& task : slots_[watcher_slot()].assignment.tasks) {
+  for (const TaskSpec& task : supervisor_.tasks()) {
     if (std::ranges::count(task.inputs, first) > 0) {
       return task.lead;
     }
@@ -498,11 +450,8 @@ void AppCore::handle_rebalance_failure(Error error) {
                   code == Errc::kInvalidArgument || code == Errc::kUnsupported;
   {
     const MutexLock lock(mutex_);
-    const MonotonicTime time = now();
-    failing_since_ = failing_since_.value_or(time);
-    next_rebalance_ = time + kTopicCheckInterval;
-    is_final =
-        is_final || time - *failing_since_ >= std::chrono::milliseconds(options_.task_timeout_ms);
+    const Duration failing = supervisor_.assignment_failed(now());
+    is_final = is_final || failing >= std::chrono::milliseconds(options_.task_timeout_ms);
   }
   if (is_final) {
     fail(std::move(error));
@@ -513,16 +462,15 @@ void AppCore::handle_rebalance_failure(Error error) {
 }
 
 void AppCore::check_missing_topics() {
-  std::set<std::string> missing;
-  std::map<std::string, Uuid> known;
+  Supervisor::Inputs inputs;
   {
     const MutexLock lock(mutex_);
-    if (missing_.empty()) {
+    if (supervisor_.inputs().missing.empty()) {
       return;
     }
-    missing = missing_;
-    known = known_inputs_;
+    inputs = supervisor_.inputs();
   }
+  const auto& [known, missing] = inputs;
   for (const std::string& topic : missing) {
     const Result<TopicDescription> found = backend_.admin().describe_topic(topic);
     if (!found.ok()) {
@@ -568,6 +516,7 @@ Result<std::vector<TaskSpec>> AppCore::task_specs(const TopicPlan& topics,
   std::vector<TaskSpec> all;
   for (const TaskId& id : topics.task_ids()) {
     TaskSpec& spec = all.emplace_back(task_spec(id, topics.inputs[id.sub_topology]));
+    spec.has_state = !plan().sub_topologies[id.sub_topology].stores.empty();
     const auto lead = known.find(spec.lead.topic);
     const std::string name = tasks_topic_name(options_.application_id, spec.lead.topic);
     if (lead == known.end() || lead->second.tasks() == lead->second.partitions ||
@@ -585,36 +534,39 @@ Result<std::vector<TaskSpec>> AppCore::task_specs(const TopicPlan& topics,
 
 void AppCore::assign(const TopicPlan& topics, const KnownTopics& known,
                      const std::vector<TaskSpec>& all) {
-  const std::vector<std::vector<TaskId>> by_slot = spread(topics.task_ids());
+  std::vector<std::vector<TaskSpec>> by_slot;
+  for (const std::vector<TaskId>& ids : spread(topics.task_ids())) {
+    std::vector<TaskSpec>& specs = by_slot.emplace_back();
+    for (const TaskId& id : ids) {
+      specs.push_back(*std::ranges::lower_bound(all, id, {}, &TaskSpec::id));
+    }
+  }
   order_.set_tasks(all);
+  board_.change([&](AssignmentBoard::State& state) {
+    state.claims.set_tasks(by_slot.back());
+    state.frontiers.clear();
+    state.outlook.reset();
+  });
+  // A repartition topic may have been recreated; old offsets would purge its unread records.
+  commits_.forget([this](const std::string& topic) { return is_repartition(topic); });
+  Supervisor::Inputs inputs{
+      .known = {}, .missing = {topics.missing_inputs.begin(), topics.missing_inputs.end()}};
+  for (const auto& [name, topic] : known) {
+    inputs.known.emplace(name, topic.id);
+  }
+  std::set<std::string> newly_missing = inputs.missing;
   std::uint64_t generation = 0;
-  std::set<std::string> newly_missing(topics.missing_inputs.begin(), topics.missing_inputs.end());
   {
     const MutexLock lock(mutex_);
-    for (const std::string& topic : std::exchange(missing_, newly_missing)) {
+    for (const std::string& topic : supervisor_.inputs().missing) {
       newly_missing.erase(topic);
     }
-    // A repartition topic may have been recreated; old offsets would purge its unread records.
-    std::erase_if(committed_,
-                  [this](const auto& entry) { return is_repartition(entry.first.topic); });
     summary_.task_counts.assign(plan().sub_topologies.size(), 0);
     for (const TaskSpec& spec : all) {
       ++summary_.task_counts[spec.id.sub_topology];
     }
-    known_inputs_.clear();
-    for (std::size_t worker = 0; worker < slots_.size(); ++worker) {
-      Assignment& assignment = slots_[worker].assignment;
-      assignment = {.generation = wanted_generation_, .tasks = {}};
-      for (const TaskId& id : by_slot[worker]) {
-        assignment.tasks.push_back(*std::ranges::lower_bound(all, id, {}, &TaskSpec::id));
-      }
-    }
-    for (const auto& [name, topic] : known) {
-      known_inputs_.emplace(name, topic.id);
-    }
-    assigned_generation_ = wanted_generation_;
-    generation = wanted_generation_;
-    failing_since_.reset();
+    supervisor_.assign(std::move(by_slot), std::move(inputs));
+    generation = supervisor_.generation();
     changed_.notify_all();
   }
   for (const std::string& topic : newly_missing) {

@@ -4,12 +4,15 @@
 #include "operators/app/future_times.h"
 #include "operators/app/input_ends.h"
 #include "operators/app/input_growth.h"
+#include "operators/app/known_commits.h"
 #include "operators/app/order_board.h"
 #include "operators/app/retention_warnings.h"
 #include "operators/app/sample_board.h"
+#include "operators/app/supervisor.h"
 #include "operators/app/time_monitor.h"
 #include "operators/app/topic_plan.h"
 #include "operators/commit/state_directory.h"
+#include "operators/instances/assignment_board.h"
 #include "operators/instances/peers.h"
 #include "operators/instances/store_pool.h"
 #include "operators/task/key_samples.h"
@@ -27,6 +30,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -43,20 +47,6 @@ class InternalTopicManager;
 inline constexpr std::chrono::milliseconds kLongestAppWait = std::chrono::years(10);
 
 inline constexpr std::int64_t kStreamThreadsMax = 1024;
-
-struct TaskSpec {
-  TaskId id;
-  std::vector<TopicPartition> inputs;  // on the log; of each family only the first partition
-  // Its owner in the group runs the task: an input, or that partition of the input's tasks topic.
-  TopicPartition lead = {};
-};
-
-// The tasks that a thread may run. A new generation begins when the topics have changed: every thread
-// commits and closes its tasks, then the tasks are assigned again.
-struct Assignment {
-  std::uint64_t generation = 0;
-  std::vector<TaskSpec> tasks;
-};
 
 // What the threads of an application share. Everything that one thread tells another goes through
 // here.
@@ -89,6 +79,9 @@ class AppCore {
   InputGrowth& growth() { return growth_; }
   OrderBoard& order() { return order_; }
   Peers& peers() { return peers_; }
+  AssignmentBoard& board() { return board_; }
+  // The members of a group, and who runs which task. Errors: the log's.
+  Result<GroupView> describe_tasks(const std::string& group);
   const std::string& process_id() const { return peers_.process_id(); }
   GroupOptions member_options(const std::string& role) const { return peers_.member_options(role); }
   MetricsRegistry& metrics_registry() { return registry_; }
@@ -132,20 +125,11 @@ class AppCore {
   Status open();
   Status close();
 
-  // What thread `worker` has to do. `assignment` is set when it is of the wanted generation.
-  struct Directive {
-    std::uint64_t generation = 0;
-    bool stop = false;                              // close: commit and leave
-    bool abort = false;                             // close: leave
-    MonotonicTime deadline = MonotonicTime::max();  // of the close
-    std::optional<Assignment> assignment;
-  };
-  // `adopted`: the generation whose tasks the thread has.
+  // As in Supervisor, like the next three.
+  using Directive = Supervisor::Directive;
   Directive directive(std::size_t worker, std::uint64_t adopted);
   void released(std::size_t worker, std::uint64_t generation);
-  // Generation 0: the thread is rebalancing or restoring.
   void running(std::size_t worker, std::uint64_t generation);
-  // The thread has closed its tasks for good.
   void stopped(std::size_t worker, Status outcome);
 
   // Looks after topics: input topics that are missing or grew, at most every 100 ms, and the next
@@ -167,10 +151,11 @@ class AppCore {
   // `slot`: who has committed them; 0 for all tasks.
   void publish_commit(const std::vector<std::pair<TopicPartition, Offset>>& offsets,
                       std::size_t slot = 0);
-  // The same for offsets that were read from the log and may be outdated.
-  void advance_commits(std::span<const PartitionOffset> offsets, std::size_t slot);
-  // What tasks and lanes that read a partition have all committed.
-  std::map<TopicPartition, Offset> committed_offsets() const;
+  KnownCommits& commits() { return commits_; }
+  // What tasks and lanes that read a partition have all committed. The commits of other instances
+  // are read only for a while after each call, so the first result can be outdated.
+  std::map<TopicPartition, Offset> committed_offsets();
+  bool needs_peer_commits() const;
 
   // The first error wins; the application is in kError from now on.
   void fail(Error error);
@@ -178,6 +163,13 @@ class AppCore {
   Status error() const;
   void set_state(AppState state);
   void request_stop(bool abort, MonotonicTime deadline);
+  // Whether other instances could restore the state of this one's tasks before it stops.
+  bool can_hand_over();
+  // After a request to stop, tasks continue for a few seconds after each continue_hand_over() that
+  // finds one to hand over.
+  bool is_handing_over() const;
+  void continue_hand_over();
+  bool tasks_stop() const;
   // Every thread has started the tasks of the current generation.
   bool all_running() const;
   // Of the threads' closing commits.
@@ -188,20 +180,6 @@ class AppCore {
   void wait_for_news(Duration timeout);
 
  private:
-  struct Slot {
-    Assignment assignment;
-    std::uint64_t released = 0;
-    std::uint64_t running = 0;
-    bool stopped = false;
-  };
-
-  struct Stop {
-    bool is_requested = false;
-    bool aborts = false;
-    MonotonicTime deadline = MonotonicTime::max();
-    MonotonicTime tasks_at = {};  // when tasks stop although lanes are still running
-  };
-
   Result<std::unique_ptr<StoreLifecycle>> open_store(const StorePool::Id& id);
   Status load_states();
   Status check_times();
@@ -214,16 +192,11 @@ class AppCore {
   void look_for_growth();
   bool has_outdated_plan();
   TopicPartition lead_of(const TopicPartition& input) const;
-  std::optional<Offset> least(const TopicPartition& partition,
-                              const std::map<std::size_t, Offset>& committed) const;
   std::vector<std::vector<TaskId>> spread(const std::vector<TaskId>& tasks) const;
   void check_missing_topics();
   void handle_rebalance_failure(Error error);
-  // The state that follows from threads and topics; true when it changed.
-  bool settle_state() WEIR_REQUIRES(mutex_);
-  void log_state(bool changed) const;
-  bool all_released() const WEIR_REQUIRES(mutex_);
-  bool tasks_stop() const WEIR_REQUIRES(mutex_);
+  // Applies `change`, which returns whether it had an effect, and tells the threads of that.
+  bool update(const std::function<bool(Supervisor&)>& change);
 
   const Topology topology_;
   AppOptions options_;  // constant after open()
@@ -239,18 +212,21 @@ class AppCore {
   OrderBoard order_{topology_.plan(), options_, backend_, growth_};
   std::set<std::string> repartition_topics_;
   std::vector<std::size_t> lanes_;
-  std::map<std::string, std::set<std::size_t>> readers_;  // slots by topic on the log
+  KnownCommits::Readers readers_;
+  KnownCommits commits_{readers_};
+  AssignmentBoard board_;
   std::unique_ptr<StateDirectory> directory_;
   StorePool stores_{[this](const StorePool::Id& id) { return open_store(id); }};
   std::vector<state::KeyValueStore*> global_stores_;
   std::vector<std::unique_ptr<PlacementGuard>> guards_;  // set by open()
   EndOfInput end_of_input_;
   MetricsRegistry registry_;
-  TimeMonitor time_monitor_{options_.application_id, environment_.clock, peers_, registry_};
+  TimeMonitor time_monitor_{options_.application_id, environment_.clock, registry_};
   std::deque<SampleBoard> sample_boards_;
   InputEnds input_ends_{environment_.clock, std::chrono::seconds(options_.manual_stepping ? 0 : 1)};
 
   std::atomic<MonotonicTime> active_at_{now()};
+  std::atomic<MonotonicTime> needs_commits_until_{};
 
   // Only of the thread that supervises.
   MonotonicTime growth_checked_at_{};
@@ -261,24 +237,11 @@ class AppCore {
 
   mutable Mutex mutex_;
   CondVar changed_;
-  bool supervising_ WEIR_GUARDED_BY(mutex_) = false;
-  MonotonicTime next_check_ WEIR_GUARDED_BY(mutex_){};
-  MonotonicTime next_rebalance_ WEIR_GUARDED_BY(mutex_){};
-  std::optional<MonotonicTime> failing_since_ WEIR_GUARDED_BY(mutex_);
-  AppState state_ WEIR_GUARDED_BY(mutex_) = AppState::kCreated;
+  Supervisor supervisor_ WEIR_GUARDED_BY(mutex_);
   Summary summary_ WEIR_GUARDED_BY(mutex_);
-  Status error_ WEIR_GUARDED_BY(mutex_);
-  Stop stop_ WEIR_GUARDED_BY(mutex_);
-  Status stop_outcome_ WEIR_GUARDED_BY(mutex_);
-  std::uint64_t wanted_generation_ WEIR_GUARDED_BY(mutex_) = 1;
-  std::uint64_t assigned_generation_ WEIR_GUARDED_BY(mutex_) = 0;
   std::vector<RecordedState> states_ WEIR_GUARDED_BY(mutex_);
   AheadLimits ahead_limits_ WEIR_GUARDED_BY(mutex_);
   bool allows_pauses_ WEIR_GUARDED_BY(mutex_) = false;
-  std::vector<Slot> slots_ WEIR_GUARDED_BY(mutex_);
-  std::map<std::string, Uuid> known_inputs_ WEIR_GUARDED_BY(mutex_);
-  std::set<std::string> missing_ WEIR_GUARDED_BY(mutex_);  // never made, or deleted
-  std::map<TopicPartition, std::map<std::size_t, Offset>> committed_ WEIR_GUARDED_BY(mutex_);
 };
 
 }  // namespace weir::internal

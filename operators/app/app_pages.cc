@@ -27,9 +27,17 @@ std::vector<std::string> with_stalls(const App& app, std::vector<std::string> pr
   return problems;
 }
 
-std::vector<std::string> problems_of(const App& app) {
+// An outage, a rebalance or a restore would only take longer after a restart.
+std::vector<std::string> liveness_problems(const App& app) {
   if (const Status error = app.error(); !error.ok()) {
     return {"the application has ended: " + internal::plain_error_text(error.error())};
+  }
+  return {};
+}
+
+std::vector<std::string> problems_of(const App& app) {
+  if (std::vector<std::string> ended = liveness_problems(app); !ended.empty()) {
+    return ended;
   }
   switch (app.state()) {
     case AppState::kRunning:
@@ -74,6 +82,8 @@ HttpPages app_pages(App& app) {
       {"/metrics", [&app](const HttpRequest&) { return metrics_answer(app.metrics()); }},
       {"/tasks", [&app](const HttpRequest&) { return tasks_answer(app); }},
       {"/snapshot", [&app](const HttpRequest&) { return snapshot_answer(app); }},
+      {"/live", [&app](const HttpRequest&) { return health_answer(liveness_problems(app)); }},
+      {"/ready", [&app](const HttpRequest&) { return health_answer(app.readiness_problems()); }},
       {"/health", [&app](const HttpRequest&) { return health_answer(problems_of(app)); }}};
   pages.merge(internal::store_pages(app));
   pages.merge(lanes_pages(app));

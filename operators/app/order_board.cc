@@ -174,8 +174,8 @@ void OrderBoard::set_waker(std::size_t thread, std::function<void()> wake) {
   wakers_[thread] = std::move(wake);
 }
 
-void OrderBoard::committed() {
-  ++commits_;
+void OrderBoard::notify() {
+  ++news_;
   const MutexLock lock(mutex_);
   for (const auto& [thread, wake] : wakers_) {
     if (wake) {

@@ -61,10 +61,11 @@ class OrderBoard {
   // The stamp time of their results: above every frontier, and the same in all threads.
   Timestamp closing_time(std::size_t sub_topology) const;
 
-  // Until `wake` is replaced by an empty function, every commit calls it, under a lock.
+  // Until `wake` is replaced by an empty function, every notify() calls it, under a lock.
   void set_waker(std::size_t thread, std::function<void()> wake);
-  void committed();
-  std::uint64_t commits() const { return commits_; }
+  // A thread has committed, or another instance has found a frontier.
+  void notify();
+  std::uint64_t news() const { return news_; }
   // A writer is paused until its readers commit.
   void request_commits() { ++commit_requests_; }
   std::uint64_t commit_requests() const { return commit_requests_; }
@@ -76,7 +77,7 @@ class OrderBoard {
   const InputGrowth& growth_;
   const OrderPlan order_;
   std::map<std::string, bool> is_ordered_;  // of the repartition topics, by name on the log
-  std::atomic<std::uint64_t> commits_{0};
+  std::atomic<std::uint64_t> news_{0};
   std::atomic<std::uint64_t> commit_requests_{0};
 
   mutable Mutex mutex_;

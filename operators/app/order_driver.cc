@@ -21,6 +21,8 @@ constexpr int kSharedCheckPauseFactor = 4;
 // A reader that has processed so many records commits without waiting for the interval, because a
 // writer in another instance may be paused.
 constexpr std::size_t kReaderCommitRecords = 8192;
+// How long a thread waits for its turn while the rounds of others end below its records.
+constexpr Duration kUncoveredWaitMax = std::chrono::seconds(1);
 
 bool awaits_release(const TaskOrder& order) {
   return order.release() != INT64_MAX && Stamp{order.release(), 0} >= order.frontier();
@@ -37,8 +39,9 @@ bool is_paused_task(Task* task) {
 
 }  // namespace
 
-OrderDriver::Part::Part(const OrderBoard& board, std::size_t index)
-    : plan(board.plan().parts[index]),
+OrderDriver::Part::Part(const OrderBoard& board, std::size_t sub_topology)
+    : index(sub_topology),
+      plan(board.plan().parts[index]),
       check(board.stages(plan.upstream)),
       backlog(board.allowance_bytes()),
       readers(board, index) {}
@@ -93,8 +96,9 @@ OrderDriver::Need OrderDriver::need_of(const Part& part) const {
     if (!wants_frontier(task)) {
       continue;
     }
-    const bool is_new = part.check.is_running() ? order.frontier() < part.outcome.frontier
-                                                : !core_.end_of_input().is_closing();
+    const bool is_new = part.check.is_running()
+                            ? order.frontier() < part.outcome.frontier
+                            : now >= part.turn && !core_.end_of_input().is_closing();
     if (order.is_holding()) {
       need = std::max(need, is_new ? Need::kNow : Need::kRetry);
     } else {
@@ -116,7 +120,7 @@ OrderDriver::Need OrderDriver::need() const {
 MonotonicTime OrderDriver::due(Need need) const {
   const bool is_urgent = need != Need::kPoll && pacer_.is_trickle(core_.now());
   const MonotonicTime earliest = is_urgent ? recovered_at_ : std::max(recovered_at_, rested_at_);
-  if (need == Need::kNow || board_.commits() != seen_commits_) {
+  if (need == Need::kNow || board_.news() != seen_news_) {
     return earliest;
   }
   const Duration slowed = (checked_at_ - progressed_at_) / 4;
@@ -158,7 +162,7 @@ Status OrderDriver::check() {
 
 // An upstream partition that is unavailable holds time back, but does not stop the other tasks.
 Status OrderDriver::check_parts(MonotonicTime began) {
-  seen_commits_ = board_.commits();
+  seen_news_ = board_.news();
   bool has_failed = false;
   for (auto& [index, part] : parts_) {
     const Result<bool> has_progressed = check(part);
@@ -277,7 +281,54 @@ Result<bool> OrderDriver::begin_round(Part& part) {
   WEIR_TRY(notice_growth(part));
   follow_growth(part);
   part.check.begin(stamp_after(seen));
+  part.target_time = seen;
   return true;
+}
+
+// If so, the outcome of the part is the latest of theirs.
+bool OrderDriver::leaves_round_to_others(Part& part, std::span<Task* const> tasks) {
+  if (!core_.peers().has_rivals() || core_.end_of_input().is_closing()) {
+    return false;
+  }
+  const MonotonicTime now = core_.now();
+  const auto [latest, turn] = core_.board().with([&](const AssignmentBoard::State& state) {
+    return std::pair(state.frontiers.latest(part.index, now),
+                     state.frontiers.turn_of(thread_, part.index));
+  });
+  if (!latest.has_value()) {
+    part.awaited.reset();
+    return false;
+  }
+  if (!part.awaited.has_value() || part.awaited->first <= latest->target_time) {
+    Timestamp seen = kNoTimestamp;
+    for (Task* task : tasks) {
+      seen = std::max(seen, task->order()->seen());
+    }
+    part.awaited = {seen, now};
+  }
+  part.turn = std::min(turn, part.awaited->second + kUncoveredWaitMax);
+  if (now >= part.turn) {
+    part.awaited.reset();
+    return false;
+  }
+  part.outcome = {.frontier = latest->frontier, .wait = latest->wait};
+  return true;
+}
+
+Status OrderDriver::pass(Part& part) {
+  WEIR_TRY_ASSIGN(part.outcome, part.check.pass(core_.backend().admin()));
+  if (core_.peers().has_rivals()) {
+    const FrontierReport report{.sub_topology = part.index,
+                                .frontier = part.outcome.frontier,
+                                .target_time = part.target_time,
+                                .wait = part.outcome.wait};
+    if (core_.board().with([&](AssignmentBoard::State& state) {
+          return state.frontiers.publish(thread_, report, core_.now());
+        })) {
+      core_.board().wake_runner();
+    }
+  }
+  return {};
 }
 
 Result<bool> OrderDriver::raise_frontiers(Part& part) {
@@ -286,13 +337,15 @@ Result<bool> OrderDriver::raise_frontiers(Part& part) {
   if (tasks.empty()) {
     return false;
   }
-  if (!part.check.is_running()) {
+  if (!part.check.is_running() && !leaves_round_to_others(part, tasks)) {
     WEIR_TRY_ASSIGN(const bool has_begun, begin_round(part));
     if (!has_begun) {
       return false;
     }
   }
-  WEIR_TRY_ASSIGN(part.outcome, part.check.pass(core_.backend().admin()));
+  if (part.check.is_running()) {
+    WEIR_TRY(pass(part));
+  }
   const Stamp frontier = part.outcome.frontier;
   std::erase_if(tasks, [&](Task* task) { return task->order()->frontier() >= frontier; });
   WEIR_TRY_ASSIGN(std::vector<std::vector<Offset>> ends, read_ends(tasks));
@@ -383,7 +436,7 @@ void OrderDriver::committed() {
     part.backlog.committed();
   }
   served_requests_ = board_.commit_requests();
-  board_.committed();
+  board_.notify();
 }
 
 }  // namespace weir::internal

@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
@@ -49,13 +50,18 @@ class OrderDriver {
  private:
   // The thread's tasks of one sub-topology.
   struct Part {
-    Part(const OrderBoard& board, std::size_t index);
+    Part(const OrderBoard& board, std::size_t sub_topology);
 
+    const std::size_t index;
     const OrderPlan::Part& plan;
     std::vector<Task*> tasks;
     std::uint64_t growth_version = 0;  // at which `check` got its partitions
     FrontierCheck check;
-    FrontierCheck::Outcome outcome;  // of its last pass
+    FrontierCheck::Outcome outcome;        // of its last pass, or of another thread's
+    Timestamp target_time = kNoTimestamp;  // of its last round
+    // While it leaves the rounds to others: the time that they must cover, and since when.
+    std::optional<std::pair<Timestamp, MonotonicTime>> awaited;
+    MonotonicTime turn{};
     OutputBacklog backlog;
     ReaderWatch readers;
     // Ends when everything that was upstream at its start has been committed.
@@ -76,6 +82,8 @@ class OrderDriver {
   void set_waiting(bool is_waiting);
   Status notice_growth(const Part& part);
   void follow_growth(Part& part);
+  bool leaves_round_to_others(Part& part, std::span<Task* const> tasks);
+  Status pass(Part& part);
   Result<bool> begin_round(Part& part);
   Result<bool> raise_frontiers(Part& part);
   Status probe_idle(Part& part);
@@ -94,7 +102,7 @@ class OrderDriver {
   bool is_waiting_ = false;
   Need last_need_ = Need::kNone;
   MonotonicTime next_warning_{};
-  std::uint64_t seen_commits_ = 0;     // of the board, at the last check
+  std::uint64_t seen_news_ = 0;        // of the board, at the last check
   std::uint64_t served_requests_ = 0;  // likewise, at the last commit
   MonotonicTime checked_at_{};
   MonotonicTime recovered_at_{};   // no check before, because one has failed

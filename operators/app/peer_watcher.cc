@@ -42,6 +42,10 @@ PlacementGuard* guard_of_store(const AppCore& core, const SubTopology& part,
   return nullptr;
 }
 
+std::string checkpoint_name(const StorePool::Id& id) {
+  return fmt::format("{}-{}", id.first, id.second.value());
+}
+
 std::vector<TopicPartition> sampled_inputs(const AppCore& core) {
   std::vector<TopicPartition> partitions;
   for (const SampleBoard& board : core.sample_boards()) {
@@ -106,6 +110,8 @@ void PeerWatcher::step(Duration timeout) {
     }
     assignment_ = std::move(*directive.assignment);
     members_.clear();
+    followed_.clear();
+    states_.reset();
     core_.running(slot, assignment_.generation);
   }
   if (const Status done = run(timeout); !done.ok()) {
@@ -119,8 +125,15 @@ Status PeerWatcher::run(Duration timeout) {
     ends_read_at_ = core_.now();
     core_.input_ends().refresh(core_.backend().admin(), sampled_inputs(core_));
   }
-  if (core_.peers().has_groups() && core_.now() >= next_refresh_ &&
-      !core_.may_skip_check(refreshed_at_, kPeerIdlePauseMax)) {
+  const std::uint64_t version = core_.board().version();
+  const bool has_decided = std::exchange(board_version_, version) != version;
+  if (core_.now() >= next_report_) {
+    next_report_ = core_.now() + kWatcherPollInterval;
+    report_states();
+  }
+  if (core_.peers().has_groups() &&
+      (has_decided ||
+       (core_.now() >= next_refresh_ && !core_.may_skip_check(refreshed_at_, kPeerIdlePauseMax)))) {
     refreshed_at_ = core_.now();
     next_refresh_ = refreshed_at_ + kPeerRefreshInterval;
     const Result<std::set<std::string>> instances = refresh();
@@ -143,7 +156,7 @@ Result<std::set<std::string>> PeerWatcher::refresh() {
   }
   std::set<std::string> instances;
   for (const auto& [group, slot] : slots) {
-    WEIR_TRY_ASSIGN(const GroupView view, core_.peers().describe(group));
+    WEIR_TRY_ASSIGN(const GroupView view, core_.describe_tasks(group));
     for (const GroupView::Member& member : view.members) {
       instances.insert(member.instance.id);
     }
@@ -202,12 +215,14 @@ void PeerWatcher::check_leads(const GroupView& view) {
 Status PeerWatcher::publish_offsets(const std::string& group, const GroupView& view,
                                     std::size_t slot) {
   // Lanes publish only their own commits, and may take over a partition that has nothing left.
-  if (view.is_local() && slot == 0) {
+  if ((view.is_local() && slot == 0) || (!view.is_local() && !core_.needs_peer_commits())) {
     return {};
   }
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets,
                   core_.backend().admin().group_offsets(group));
-  core_.advance_commits(offsets, slot);
+  if (core_.commits().advance(offsets, slot)) {
+    core_.note_activity();
+  }
   return {};
 }
 
@@ -215,7 +230,7 @@ void PeerWatcher::publish_owners(const RecordedState& state, const GroupView& vi
   std::map<std::int32_t, std::string> owners;
   for (std::int32_t p = 0; p < state.tasks; ++p) {
     if (const TopicPartition lead = lead_of(state, PartitionId(p), view); view.is_remote(lead)) {
-      const InstanceInfo& owner = view.owner(lead)->instance;
+      const InstanceInfo& owner = view.runner(lead)->instance;
       owners[p] = owner.server.empty() ? owner.id : owner.server;
     }
   }
@@ -225,27 +240,63 @@ void PeerWatcher::publish_owners(const RecordedState& state, const GroupView& vi
 Status PeerWatcher::place_stores(const GroupView& view) {
   std::set<StorePool::Id> followed;
   std::map<StorePool::Id, MonotonicTime> moved;
+  const std::shared_ptr<const TaskClaims::Outlook> outlook = core_.board().outlook();
   for (const TaskSpec& task : assignment_.tasks) {
-    if (!view.is_remote(task.lead)) {
+    if (outlook != nullptr && outlook->granted.contains(task.id)) {
       continue;
     }
-    const bool is_standby = std::ranges::any_of(
-        view.standbys(task.lead, core_.options().num_standby_replicas), &InstanceInfo::is_local);
+    const bool is_remote = view.is_remote(task.lead);
+    const bool is_standby =
+        is_remote &&
+        ((outlook != nullptr && outlook->warm_ups.contains(task.id)) ||
+         std::ranges::any_of(view.standbys(task.lead, core_.options().num_standby_replicas),
+                             &InstanceInfo::is_local));
     for (const std::string& name : core_.plan().sub_topologies[task.id.sub_topology].stores) {
       const StorePool::Id id{name, task.id.partition};
-      if (is_standby) {
+      // A task that is between two owners may be given to this instance for its standby.
+      if (is_standby || (!is_remote && outlook != nullptr && followed_.contains(id))) {
         followed.insert(id);
-      } else {
+      } else if (is_remote) {
         moved.insert(*moved_at_.try_emplace(id, core_.now()).first);
       }
     }
   }
   moved_at_ = std::move(moved);
-  WEIR_TRY(standbys_.follow(followed));
+  followed_ = std::move(followed);
+  WEIR_TRY(standbys_.follow(followed_));
   for (const auto& [id, time] : moved_at_) {
     WEIR_TRY(clean_up(id, time));
   }
   return {};
+}
+
+void PeerWatcher::report_states() {
+  if (!core_.peers().has_rivals()) {
+    return;
+  }
+  std::set<std::string> stored;
+  if (state::CheckpointDatabase* const database = core_.directory().database()) {
+    if (const Result<std::vector<std::string>> names = database->list_stores(); names.ok()) {
+      stored.insert(names->begin(), names->end());
+    }
+  }
+  std::map<TaskId, LocalState> states;
+  for (const TaskSpec& task : assignment_.tasks) {
+    LocalState least = task.has_state ? LocalState::kCurrent : LocalState::kNone;
+    for (const std::string& name : core_.plan().sub_topologies[task.id.sub_topology].stores) {
+      const StorePool::Id id{name, task.id.partition};
+      if (!standbys_.is_current(id)) {
+        const bool is_stored = followed_.contains(id) || stored.contains(checkpoint_name(id));
+        least = std::min(least, is_stored ? LocalState::kStale : LocalState::kNone);
+      }
+    }
+    if (least != LocalState::kNone) {
+      states.emplace(task.id, least);
+    }
+  }
+  if (std::exchange(states_, states) != states) {
+    core_.board().change([&](AssignmentBoard::State& state) { state.claims.set_states(states); });
+  }
 }
 
 // Frees the memory immediately and the disk after state.cleanup.delay.ms.
@@ -255,9 +306,8 @@ Status PeerWatcher::clean_up(const StorePool::Id& id, MonotonicTime moved_at) {
   if (database == nullptr || age.count() < core_.options().state_cleanup_delay_ms) {
     return core_.stores().retire(id);
   }
-  return core_.stores().retire(id, [&] {
-    return database->drop_store_partition(fmt::format("{}-{}", id.first, id.second.value()));
-  });
+  return core_.stores().retire(id,
+                               [&] { return database->drop_store_partition(checkpoint_name(id)); });
 }
 
 Result<KeyLocation> locate_key(AppCore& core, const StoreRegistry& registry, std::string_view store,
@@ -282,9 +332,9 @@ Result<KeyLocation> locate_key(AppCore& core, const StoreRegistry& registry, std
   if (!core.peers().has_groups()) {
     return KeyLocation{partition, core.peers().local(), {}};
   }
-  WEIR_TRY_ASSIGN(const GroupView view, core.peers().describe(state->group));
+  WEIR_TRY_ASSIGN(const GroupView view, core.describe_tasks(state->group));
   const TopicPartition lead = lead_of(*state, partition, view);
-  if (!view.is_stable || view.owner(lead) == nullptr) {
+  if (!view.is_stable || view.runner(lead) == nullptr) {
     return unassigned;
   }
   if (!home.has_value() && !view.is_local()) {
@@ -295,7 +345,7 @@ Result<KeyLocation> locate_key(AppCore& core, const StoreRegistry& registry, std
                     store));
   }
   return KeyLocation{
-      lead.partition, view.owner(lead)->instance,
+      lead.partition, view.runner(lead)->instance,
       view.standbys(lead, state->is_lanes ? 0 : core.options().num_standby_replicas)};
 }
 

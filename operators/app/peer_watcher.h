@@ -7,11 +7,14 @@
 #include "operators/query/store_registry.h"
 
 #include <map>
+#include <optional>
+#include <set>
 
 namespace weir::internal {
 
-// Follows the tasks that run on other instances: runs their standbys, deletes their local state,
-// and tells queries and drain watches about them. Its errors are logged and stop no task.
+// Follows the tasks that run on other instances: runs their standbys and warm-ups, deletes their
+// local state, and tells queries and drain watches about them. Its errors are logged and stop no
+// task.
 //
 // Threading: confined to one thread.
 class PeerWatcher final : public Runner {
@@ -34,6 +37,7 @@ class PeerWatcher final : public Runner {
   Status publish_offsets(const std::string& group, const GroupView& view, std::size_t slot);
   void publish_owners(const RecordedState& state, const GroupView& view);
   Status place_stores(const GroupView& view);
+  void report_states();
   Status clean_up(const StorePool::Id& id, MonotonicTime moved_at);
 
   AppCore& core_;
@@ -42,7 +46,11 @@ class PeerWatcher final : public Runner {
   Standbys standbys_;
   Assignment assignment_;
   std::set<std::string> members_;  // of the last stable group
+  std::set<StorePool::Id> followed_;
   std::map<StorePool::Id, MonotonicTime> moved_at_;
+  std::optional<std::map<TaskId, LocalState>> states_;  // as last reported
+  std::uint64_t board_version_ = 0;
+  MonotonicTime next_report_{};
   MonotonicTime next_refresh_{};
   MonotonicTime refreshed_at_{};
   MonotonicTime ends_read_at_{};

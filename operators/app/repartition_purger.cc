@@ -3,6 +3,8 @@
 #include <weir/runtime/logger.h>
 
 #include <chrono>
+#include <utility>
+#include <vector>
 
 namespace weir::internal {
 
@@ -26,20 +28,21 @@ void RepartitionPurger::purge() {
     return;  // the offsets may belong to a topic that has since been recreated
   }
   last_purge_ = core_.now();
-  for (const auto& [partition, end] : core_.committed_offsets()) {
-    if (!core_.is_repartition(partition.topic) || end == purged_[partition]) {
-      continue;
+  std::vector<std::pair<TopicPartition, Offset>> ends;
+  for (const auto& [partition, end] : core_.commits().own()) {
+    if (core_.is_repartition(partition.topic) && end != purged_[partition]) {
+      ends.emplace_back(partition, end);
     }
-    const Status purged = core_.backend().admin().delete_records(partition, end);
-    if (purged.ok() || purged.error().code() == Errc::kUnsupported) {
-      purged_[partition] = end;
-    } else {
-      WEIR_WARN("cannot purge repartition topic partition={} error=\"{}\"", partition.to_string(),
-                purged.error().to_string());
-      if (is_retriable(purged.error().code())) {
-        return;  // during an outage, each further partition would take a whole timeout
-      }
-    }
+  }
+  const Status purged =
+      ends.empty() ? Status() : core_.backend().admin().delete_partition_records(ends);
+  if (!purged.ok() && purged.error().code() != Errc::kUnsupported) {
+    WEIR_WARN("cannot purge repartition topics application={} error=\"{}\"",
+              core_.options().application_id, purged.error().to_string());
+    return;
+  }
+  for (const auto& [partition, end] : ends) {
+    purged_[partition] = end;
   }
 }
 

@@ -6,8 +6,8 @@
 
 namespace weir::internal {
 
-// Deletes the records of repartition topics that all their readers have committed (KIP-811).
-// A failure is logged and retried at the next interval.
+// Deletes the records of repartition topics that all their readers have committed (KIP-811), in
+// the partitions that this instance has read. A failure is logged and retried at the next interval.
 //
 // Threading: confined to one thread at a time.
 class RepartitionPurger {

@@ -20,6 +20,8 @@ namespace {
 constexpr std::size_t kRecordsPerTurn = 32'768;
 constexpr std::size_t kWarmKeys = 32'768;
 constexpr Duration kProgressLogInterval = std::chrono::seconds(10);
+// Starting a task takes a commit and a new assignment of the thread's source.
+constexpr Duration kTaskStartInterval = std::chrono::seconds(1);
 
 // Version 0.2 cannot read omitted values. Its threads announce no ordering, so an application that
 // orders nothing omits values only while this instance is the only one.
@@ -110,35 +112,57 @@ Status TaskManager::create(std::span<const TaskSpec* const> specs, Committer& si
     fatal_letters_ = std::make_unique<Committer>(std::move(plain));
   }
   std::map<std::size_t, bool> omits_values;  // by sub-topology, since it describes the whole group
+  const std::size_t earlier = restoring_.size();
   for (const TaskSpec* spec : specs) {
-    if (std::ranges::count(running_, spec, &Owned::spec) == 0) {
+    if (std::ranges::count(running_, spec, &Owned::spec) == 0 &&
+        std::ranges::count(restoring_, spec, &Owned::spec) == 0) {
       const auto [omits, is_new] = omits_values.try_emplace(spec->id.sub_topology);
       omits->second = is_new ? may_omit_values(core_, omits->first) : omits->second;
       WEIR_TRY(create(*spec, sink, omits->second));
     }
   }
+  if (restoring_.size() == earlier) {
+    return {};
+  }
   std::vector<StoreLifecycle*> stores;
-  for (const Owned& owned : restoring_) {
+  for (const Owned& owned : std::span(restoring_).subspan(earlier)) {
     stores.insert(stores.end(), owned.stores.begin(), owned.stores.end());
   }
-  next_progress_log_ = core_.now() + kProgressLogInterval;
-  WEIR_TRY(restorer_.emplace().begin(core_.backend(), stores));
+  if (earlier == 0) {
+    restorer_ = std::make_unique<Restorer>();
+    counted_records_ = 0;
+    next_progress_log_ = core_.now() + kProgressLogInterval;
+    next_start_ = core_.now() + kTaskStartInterval;
+  }
+  WEIR_TRY(restorer_->begin(core_.backend(), stores));
   report_progress();
   return {};
 }
 
 Result<bool> TaskManager::restore(Duration timeout) {
-  WEIR_TRY_ASSIGN(const bool done, restorer_->step(timeout));
+  WEIR_TRY_ASSIGN(const bool are_all_restored, restorer_->step(timeout));
   report_progress();
-  return done;
+  return are_all_restored ||
+         (core_.now() >= next_start_ &&
+          std::ranges::any_of(restoring_, [this](const Owned& one) { return is_restored(one); }));
+}
+
+bool TaskManager::is_restored(const Owned& owned) const {
+  return std::ranges::all_of(
+      owned.stores, [this](const StoreLifecycle* store) { return restorer_->is_done(*store); });
+}
+
+void TaskManager::end_restore(const Owned& owned) {
+  for (const StoreLifecycle* store : owned.stores) {
+    restorer_->remove(*store);
+  }
 }
 
 void TaskManager::report_progress() {
-  std::size_t index = 0;
   std::int64_t remaining = 0;
   for (const Owned& owned : restoring_) {
     for (const StoreLifecycle* store : owned.stores) {
-      const StoreLifecycle::Tail& tail = restorer_->tail(index++);
+      const StoreLifecycle::Tail& tail = restorer_->tail(*store);
       core_.stores().report(*store, tail, false);
       remaining += std::max<std::int64_t>(0, tail.end.value() - tail.start.next_offset.value());
     }
@@ -154,22 +178,34 @@ std::vector<std::pair<const TaskSpec*, Task*>> TaskManager::restored_tasks() con
   std::vector<std::pair<const TaskSpec*, Task*>> tasks;
   tasks.reserve(restoring_.size());
   for (const Owned& owned : restoring_) {
-    tasks.emplace_back(owned.spec, owned.task.get());
+    if (is_restored(owned)) {
+      tasks.emplace_back(owned.spec, owned.task.get());
+    }
   }
   return tasks;
 }
 
 std::uint64_t TaskManager::activate(const Lease& lease) {
-  const bool has_rivals = core_.backend().is_shared() && core_.peers().has_groups();
+  const bool needs_lease = core_.backend().is_shared() && core_.peers().has_groups();
   for (Owned& owned : std::exchange(restoring_, {})) {
+    if (!is_restored(owned)) {
+      restoring_.push_back(std::move(owned));
+      continue;
+    }
+    end_restore(owned);
     for (StoreLifecycle* store : owned.stores) {
       registry_.publish(store->name(), store->store(), store->changelog().partition,
-                        store->partitions(), has_rivals ? &lease : nullptr);
+                        store->partitions(), needs_lease ? &lease : nullptr);
     }
     running_.push_back(std::move(owned));
   }
   index_running();
-  return std::exchange(restorer_, std::nullopt)->restored_records();
+  next_start_ = core_.now() + kTaskStartInterval;
+  const std::uint64_t records = restorer_->restored_records();
+  if (restoring_.empty()) {
+    restorer_.reset();
+  }
+  return records - std::exchange(counted_records_, records);
 }
 
 void TaskManager::index_running() {
@@ -234,8 +270,18 @@ void TaskManager::remove(const std::set<TaskId>& ids) {
       destroy(owned, Stores::kKeep);
     }
   }
+  for (Owned& owned : restoring_) {
+    if (is_removed(owned)) {
+      end_restore(owned);
+      destroy(owned, Stores::kKeep);
+    }
+  }
   std::erase_if(running_, is_removed);
-  destroy_all(restoring_, Stores::kKeep);
+  std::erase_if(restoring_, is_removed);
+  if (restoring_.empty()) {
+    restorer_.reset();
+  }
+  index_running();
 }
 
 void TaskManager::roll_back() {

@@ -11,7 +11,6 @@
 
 #include <map>
 #include <memory>
-#include <optional>
 #include <span>
 #include <vector>
 
@@ -31,16 +30,18 @@ class TaskManager {
 
   // Creates the tasks that do not exist yet and begins to restore their stores. A task whose store
   // another thread still holds is left for a later call. The specs and `sink` outlive the tasks.
-  // Requires: !is_restoring().
   Status create(std::span<const TaskSpec* const> specs, Committer& sink);
   bool is_restoring() const { return !restoring_.empty(); }
-  // Returns true when the stores of the new tasks are ready.
+  // Running and restoring.
+  std::size_t count() const { return running_.size() + restoring_.size(); }
+  // Returns true when restored_tasks() should start: if no others are left, and otherwise about
+  // once a second.
   Result<bool> restore(Duration timeout);
   std::vector<std::pair<const TaskSpec*, Task*>> restored_tasks() const;
   // Adds them to tasks(), and their stores to the queries. Returns the number of restored records.
   // `lease` outlives the tasks.
   std::uint64_t activate(const Lease& lease);
-  // Closes these tasks, which must be committed, and those that are being restored.
+  // Closes these tasks, which must be committed if they are running.
   void remove(const std::set<TaskId>& ids);
   // Discards all tasks and their uncommitted state. The stores stay open in the pool.
   void roll_back();
@@ -78,6 +79,8 @@ class TaskManager {
   Status create(const TaskSpec& spec, Committer& sink, bool omits_values);
   void register_metrics(Owned& owned);
   void report_progress();
+  bool is_restored(const Owned& owned) const;
+  void end_restore(const Owned& owned);
   void destroy(Owned& owned, Stores stores);
   void destroy_all(std::vector<Owned>& all, Stores stores);
   void index_running();
@@ -93,7 +96,9 @@ class TaskManager {
   std::vector<Task*> tasks_;             // of running_
   std::vector<StoreLifecycle*> stores_;  // of running_
   std::size_t next_task_ = 0;
-  std::optional<Restorer> restorer_;
+  std::unique_ptr<Restorer> restorer_;  // while a task is restoring
+  std::uint64_t counted_records_ = 0;   // of those that it has restored
+  MonotonicTime next_start_{};
   MonotonicTime next_progress_log_{};
 };
 

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -13,12 +15,14 @@ namespace {
 constexpr Duration kGroupPollInterval = std::chrono::milliseconds(100);
 constexpr Duration kSettlePollInterval = std::chrono::milliseconds(5);
 constexpr Duration kWaitNoticeInterval = std::chrono::seconds(10);
+constexpr const char* kRebalancingObstacle =
+    "the group is rebalancing; a killed instance leaves it after session.timeout.ms";
 
 }  // namespace
 
 Status TaskMembership::open() {
   const std::string& id = core_.options().application_id;
-  const GroupOptions member = core_.member_options(Peers::thread_role(thread_));
+  const GroupOptions member = core_.member_options(core_.peers().thread_role(thread_));
   WEIR_TRY_ASSIGN(group_, core_.peers().has_groups() ? core_.backend().make_group_member(id, member)
                                                      : core_.backend().make_group(id));
   return {};
@@ -27,12 +31,14 @@ Status TaskMembership::open() {
 void TaskMembership::set_candidates(std::vector<TaskSpec> candidates) {
   candidates_ = std::move(candidates);
   unsettle();
+  is_served_ = true;
   was_settled_ = is_settled_ = candidates_.empty() || !core_.peers().has_groups();
 }
 
 void TaskMembership::unsettle() {
   core_.note_activity();
   is_settled_ = false;
+  board_version_ = 0;
   next_check_ = core_.now();
   next_notice_ = next_check_ + kWaitNoticeInterval;
 }
@@ -40,6 +46,8 @@ void TaskMembership::unsettle() {
 void TaskMembership::leave() {
   if (std::exchange(is_joined_, false)) {
     group_->leave().ignore("the session timeout removes the member");
+    owned_.clear();
+    set_member_id({});
   }
   leads_.clear();
   last_obstacle_.clear();
@@ -68,7 +76,122 @@ Status TaskMembership::poll() {
                ? Error(Errc::kInvalidConfig, polled.error().message())
                : polled.error();
   }
-  return is_settled_ || core_.now() < next_check_ ? Status() : settle();
+  WEIR_TRY(watch_generation());
+  if (!is_settled_ && core_.now() >= next_check_) {
+    WEIR_TRY(settle());
+  }
+  follow_claims();
+  return {};
+}
+
+// A rebalance that changes none of a member's partitions may call no listener.
+Status TaskMembership::watch_generation() {
+  if (!core_.peers().has_rivals() || core_.now() < next_watch_) {
+    return {};
+  }
+  if (core_.backend().is_shared()) {
+    next_watch_ = core_.now() + kGroupPollInterval;
+  }
+  WEIR_TRY_ASSIGN(const bool keeps_tasks, keeps_tasks_as(group_->metadata()));
+  if (!keeps_tasks) {
+    lose_tasks();
+  }
+  return {};
+}
+
+Result<GroupView> TaskMembership::describe() {
+  WEIR_TRY_ASSIGN(GroupView view, core_.peers().describe(core_.options().application_id));
+  follows_group_ = view.has_member_without_claims();
+  return view;
+}
+
+// A member that makes no claims starts whatever a new generation assigns to it.
+Result<bool> TaskMembership::keeps_tasks_as(const GroupMetadata& member) {
+  if (member.generation != generation_) {
+    WEIR_TRY(describe().status());
+    generation_ = member.generation;
+    unsettle();
+    core_.board().change([](AssignmentBoard::State& state) { state.has_rebalanced = true; });
+  }
+  return owned_.empty() || (member.member_id == member_id_ &&
+                            (!follows_group_ || std::ranges::includes(led_tasks(), owned_)));
+}
+
+Status TaskMembership::check_member(const GroupMetadata& member) {
+  WEIR_TRY_ASSIGN(const bool keeps_tasks,
+                  core_.peers().has_rivals() ? keeps_tasks_as(member) : Result<bool>(true));
+  if (keeps_tasks) {
+    return {};
+  }
+  next_watch_ = {};
+  return Error(Errc::kUnavailable, "a rebalance may have given the tasks to another member");
+}
+
+void TaskMembership::set_member_id(const std::string& member_id) {
+  if (member_id == member_id_) {
+    return;
+  }
+  if (!owned_.empty()) {
+    lose_tasks();
+  }
+  member_id_ = member_id;
+  core_.board().change(
+      [this](AssignmentBoard::State& state) { state.claims.set_member(thread_, member_id_); });
+}
+
+std::set<TaskId> TaskMembership::led_tasks() const {
+  std::set<TaskId> tasks;
+  for (const TaskSpec& spec : candidates_) {
+    if (leads_.contains(spec.lead)) {
+      tasks.insert(spec.id);
+    }
+  }
+  return tasks;
+}
+
+// Tasks are given up at any time, and are taken only while the group is settled.
+void TaskMembership::follow_claims() {
+  AssignmentBoard& board = core_.board();
+  const std::uint64_t version = board.version();
+  if (std::exchange(board_version_, version) == version) {
+    return;
+  }
+  const std::set<TaskId> led = led_tasks();
+  const auto may_not_own = [&](const TaskId& id) {
+    return (follows_group_ && !led.contains(id)) ||
+           (!owned_.contains(id) && (!is_settled_ || deleted_.contains(id)));
+  };
+  std::set<TaskId> next = board.with([&](AssignmentBoard::State& state) {
+    const bool has_rivals = core_.peers().has_rivals();
+    if (!has_rivals) {
+      std::set<TaskId> alone = led;
+      std::erase_if(alone, may_not_own);
+      state.claims.grant(thread_, alone);
+    }
+    is_served_ = !has_rivals || state.claims.is_served(thread_);
+    return state.claims.take(thread_);
+  });
+  std::erase_if(next, may_not_own);
+  if (is_settled_) {
+    last_obstacle_ = is_served_ ? "" : "the instances have yet to agree on this thread's tasks";
+  }
+  std::set<TaskId> revoked;
+  std::ranges::set_difference(owned_, next, std::inserter(revoked, revoked.end()));
+  if (!revoked.empty()) {
+    callbacks_.revoked(revoked);
+  }
+  owned_ = std::move(next);
+  if (board.with(
+          [this](AssignmentBoard::State& state) { return state.claims.keep(thread_, owned_); })) {
+    board.change([](const AssignmentBoard::State&) {});
+  }
+}
+
+void TaskMembership::lose_tasks() {
+  callbacks_.lost();
+  owned_.clear();
+  unsettle();
+  follow_claims();
 }
 
 Status TaskMembership::settle() {
@@ -76,9 +199,16 @@ Status TaskMembership::settle() {
     next_check_ = core_.now() + kGroupPollInterval;
   }
   Peers& peers = core_.peers();
-  peers.set_member_id(thread_, group_->metadata().member_id);
-  WEIR_TRY_ASSIGN(const GroupView view, peers.describe(core_.options().application_id));
-  last_obstacle_ = obstacle(view);
+  const std::string self = group_->metadata().member_id;
+  peers.set_member_id(thread_, self);
+  WEIR_TRY_ASSIGN(const GroupView view, describe());
+  // The first thread to join would otherwise start all tasks, only to hand them over.
+  const bool is_formed = view.is_stable && view.member(self) != nullptr &&
+                         (was_settled_ || peers.has_all_threads(view));
+  if (is_formed) {
+    set_member_id(self);
+  }
+  last_obstacle_ = is_formed ? obstacle(view) : kRebalancingObstacle;
   if (!last_obstacle_.empty()) {
     if (core_.now() >= next_notice_) {
       next_notice_ = core_.now() + kWaitNoticeInterval;
@@ -89,23 +219,21 @@ Status TaskMembership::settle() {
   }
   WEIR_TRY(peers.fence_departed(view));
   was_settled_ = is_settled_ = true;
+  board_version_ = 0;
   return {};
 }
 
 // Why no task may start yet; empty if they may.
-std::string TaskMembership::obstacle(const GroupView& view) const {
-  const char* const rebalancing =
-      "the group is rebalancing; a killed instance leaves it after session.timeout.ms";
-  // The first thread to join would otherwise start all tasks, only to hand them over.
-  if (!view.is_stable || (!was_settled_ && !core_.peers().has_all_threads(view))) {
-    return rebalancing;
-  }
-  const std::string self = group_->metadata().member_id;
+std::string TaskMembership::obstacle(const GroupView& view) {
+  deleted_.clear();
   for (const TaskSpec& spec : candidates_) {
     const GroupView::Member* owner = view.owner(spec.lead);
     const bool is_mine = leads_.contains(spec.lead);
-    if (owner == nullptr ? !is_gone(spec.lead) : is_mine != (owner->member_id == self)) {
-      return rebalancing;
+    if (owner == nullptr ? !is_gone(spec.lead) : is_mine != (owner->member_id == member_id_)) {
+      return kRebalancingObstacle;
+    }
+    if (owner == nullptr) {
+      deleted_.insert(spec.id);
     }
     // An instance that sees other inputs or partition counts may have chosen another lead topic.
     // Each member asks after it got its partitions, so the later of two always sees the other.
@@ -148,18 +276,25 @@ void TaskMembership::on_assigned(std::span<const TopicPartition> partitions) {
   unsettle();
 }
 
+// Among members that make claims, a lead partition moves without its task.
 void TaskMembership::on_revoked(std::span<const TopicPartition> partitions) {
-  std::set<TaskId> tasks;
-  for (const TaskSpec& spec : candidates_) {
-    if (std::ranges::count(partitions, spec.lead) > 0) {
-      tasks.insert(spec.id);
-      leads_.erase(spec.lead);
+  if (is_joined_ && (!describe().ok() || follows_group_ || !core_.peers().has_rivals())) {
+    std::set<TaskId> tasks;
+    for (const TaskSpec& spec : candidates_) {
+      if (std::ranges::count(partitions, spec.lead) > 0) {
+        tasks.insert(spec.id);
+      }
     }
-  }
-  if (is_joined_) {
     callbacks_.revoked(tasks);
+    std::erase_if(owned_, [&](const TaskId& id) { return tasks.contains(id); });
+  }
+  for (const TopicPartition& partition : partitions) {
+    leads_.erase(partition);
   }
   unsettle();
+  if (is_joined_) {
+    follow_claims();
+  }
 }
 
 void TaskMembership::on_lost(std::span<const TopicPartition> partitions) {
@@ -173,14 +308,13 @@ void TaskMembership::on_lost(std::span<const TopicPartition> partitions) {
   for (const TopicPartition& partition : partitions) {
     leads_.erase(partition);
   }
-  callbacks_.lost();
-  unsettle();
+  lose_tasks();
 }
 
 std::vector<const TaskSpec*> TaskMembership::owned() const {
   std::vector<const TaskSpec*> specs;
   for (const TaskSpec& spec : candidates_) {
-    if (!core_.peers().has_groups() || leads_.contains(spec.lead)) {
+    if (!core_.peers().has_groups() || owned_.contains(spec.id)) {
       specs.push_back(&spec);
     }
   }
@@ -188,7 +322,7 @@ std::vector<const TaskSpec*> TaskMembership::owned() const {
 }
 
 Duration TaskMembership::limit(Duration timeout) const {
-  return is_joined_ ? std::min(timeout, is_settled_ ? kGroupPollInterval : kSettlePollInterval)
+  return is_joined_ ? std::min(timeout, is_complete() ? kGroupPollInterval : kSettlePollInterval)
                     : timeout;
 }
 

@@ -10,8 +10,9 @@
 
 namespace weir::internal {
 
-// Decides which tasks a stream thread owns: those whose lead partition the group assigns to it.
-// On a backend without groups it owns all its candidates.
+// Decides which tasks a stream thread owns: those that TaskClaims grants it, or in the only
+// instance of an application, those whose lead partition the group assigns to it. On a backend
+// without groups it owns all its candidates.
 //
 // Threading: confined to the thread.
 class TaskMembership final : private GroupListener {
@@ -39,9 +40,14 @@ class TaskMembership final : private GroupListener {
 
   // Whether the owned tasks may be started.
   bool is_settled() const { return is_settled_; }
-  // Why they may not, as of the last check; empty if they may, or outside the group.
+  // Whether it also owns all tasks that it is meant to.
+  bool is_complete() const { return is_settled_ && is_served_; }
+  // Why it is not complete, as of the last check; empty if it is, or outside the group.
   const std::string& last_obstacle() const { return last_obstacle_; }
   std::vector<const TaskSpec*> owned() const;
+  // Whether offsets that are committed as `member` belong to its tasks. The group cannot tell,
+  // because it does not know the claims. Errors: kUnavailable if they do not; the log's.
+  Status check_member(const GroupMetadata& member);
   // Limits a wait, so that rebalances proceed.
   Duration limit(Duration timeout) const;
 
@@ -50,8 +56,15 @@ class TaskMembership final : private GroupListener {
   void on_revoked(std::span<const TopicPartition> partitions) override;
   void on_lost(std::span<const TopicPartition> partitions) override;
   Status join();
+  Status watch_generation();
   Status settle();
-  std::string obstacle(const GroupView& view) const;
+  Result<GroupView> describe();
+  Result<bool> keeps_tasks_as(const GroupMetadata& member);
+  void set_member_id(const std::string& member_id);
+  std::set<TaskId> led_tasks() const;
+  void follow_claims();
+  void lose_tasks();
+  std::string obstacle(const GroupView& view);
   bool is_gone(const TopicPartition& partition) const;
   void unsettle();
 
@@ -60,11 +73,19 @@ class TaskMembership final : private GroupListener {
   const Callbacks callbacks_;
   std::unique_ptr<Group> group_;
   std::vector<TaskSpec> candidates_;
-  std::set<TopicPartition> leads_;  // owned
+  std::set<TopicPartition> leads_;  // that the group has assigned to it
+  std::set<TaskId> owned_;
+  std::set<TaskId> deleted_;         // candidates whose lead topic is gone
+  std::string member_id_;            // under which it owns them
+  std::int32_t generation_ = -1;     // the last one whose members it has seen
+  bool follows_group_ = false;       // one of those members makes no claims
+  std::uint64_t board_version_ = 0;  // that owned_ reflects; 0 if something else has changed
+  bool is_served_ = true;
   std::string last_obstacle_;
   bool is_joined_ = false;
   bool is_settled_ = false;
   bool was_settled_ = false;  // since set_candidates()
+  MonotonicTime next_watch_{};
   MonotonicTime next_check_{};
   MonotonicTime next_notice_{};
 };

@@ -16,7 +16,7 @@ constexpr std::int64_t kStalledAfterMs = 10'000;
 
 // The owner's application.server, or its id.
 std::string owner_name(const Result<GroupView>& view, const TopicPartition& partition) {
-  const GroupView::Member* owner = view.ok() ? view->owner(partition) : nullptr;
+  const GroupView::Member* owner = view.ok() ? view->runner(partition) : nullptr;
   if (owner == nullptr) {
     return "unknown";
   }
@@ -25,11 +25,9 @@ std::string owner_name(const Result<GroupView>& view, const TopicPartition& part
 
 }  // namespace
 
-TimeMonitor::TimeMonitor(std::string application_id, const Clock& clock, Peers& peers,
-                         MetricsRegistry& registry)
+TimeMonitor::TimeMonitor(std::string application_id, const Clock& clock, MetricsRegistry& registry)
     : application_id_(std::move(application_id)),
       clock_(clock),
-      peers_(peers),
       metrics_(
           registry.add([this](std::vector<MetricSample>& samples) { collect_metrics(samples); })) {}
 
@@ -148,13 +146,14 @@ void TimeMonitor::warn_late(MonotonicTime now) {
   }
 }
 
-void TimeMonitor::warn(const std::function<TopicPartition(const TopicPartition&)>& lead_of) {
+void TimeMonitor::warn(const std::function<Result<GroupView>()>& describe,
+                       const std::function<TopicPartition(const TopicPartition&)>& lead_of) {
   warn_late(clock_.monotonic());
   const std::vector<TaskTime> stalled = take_stalled();
   if (stalled.empty()) {
     return;
   }
-  const Result<GroupView> view = peers_.describe(application_id_);
+  const Result<GroupView> view = describe();
   for (const TaskTime& task : stalled) {
     WEIR_WARN(
         "task {} waits for {}; check that its reader and its writers are running, and that none "

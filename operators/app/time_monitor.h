@@ -1,7 +1,7 @@
 #pragma once
 
 #include "operators/app/late_warnings.h"
-#include "operators/instances/peers.h"
+#include "operators/instances/group_view.h"
 #include "operators/task/task_id.h"
 
 #include <weir/operators/task_time.h>
@@ -26,8 +26,7 @@ class Task;
 class TimeMonitor {
  public:
   // Borrows all.
-  TimeMonitor(std::string application_id, const Clock& clock, Peers& peers,
-              MetricsRegistry& registry);
+  TimeMonitor(std::string application_id, const Clock& clock, MetricsRegistry& registry);
 
   // The warnings about late records then name the growth as a possible cause.
   void set_input_grown();
@@ -35,8 +34,9 @@ class TimeMonitor {
   void observe(std::span<Task* const> tasks);
   // Call before a task is destroyed.
   void forget(Task& task);
-  // Logs the warnings that are due. May ask the log who owns the lead partition of an input.
-  void warn(const std::function<TopicPartition(const TopicPartition&)>& lead_of);
+  // Logs the warnings that are due. The functions tell who runs the task of an input.
+  void warn(const std::function<Result<GroupView>()>& describe,
+            const std::function<TopicPartition(const TopicPartition&)>& lead_of);
   // Logs the late records that no warning has covered yet.
   void close();
 
@@ -61,7 +61,6 @@ class TimeMonitor {
 
   const std::string application_id_;
   const Clock& clock_;
-  Peers& peers_;
   mutable Mutex mutex_;
   std::map<TaskId, Entry> tasks_ WEIR_GUARDED_BY(mutex_);
   std::map<std::uint32_t, Timestamp> oldest_times_ WEIR_GUARDED_BY(mutex_);

@@ -100,9 +100,12 @@ Status Worker::open() {
 
 Status Worker::open_committer() {
   Committer::Options options = committer_options(
-      core_.plan(), core_.options(), core_.peers().producer_id(Peers::thread_role(index_)),
+      core_.plan(), core_.options(), core_.peers().producer_id(core_.peers().thread_role(index_)),
       core_.backend().is_shared());
   options.is_member = core_.peers().has_groups();
+  options.check_member = [this](const GroupMetadata& member) {
+    return membership_.check_member(member);
+  };
   if (core_.backend().is_shared()) {
     options.producer.delivery_timeout =
         delivery_timeout_within(std::chrono::milliseconds(core_.options().session_timeout_ms));
@@ -157,16 +160,21 @@ Status Worker::run(Duration timeout) {
     core_.wait_for_news(std::min(timeout, kRestoreWait));
     return {};
   }
-  const auto is_complete = [this, owned = membership_.owned().size()] {
-    return membership_.is_settled() && tasks_.tasks().size() == owned;
+  const std::size_t owned = membership_.owned().size();
+  const auto is_complete = [&] {
+    return membership_.is_complete() && tasks_.tasks().size() == owned;
   };
   const bool was_complete = is_complete();
-  if (tasks_.is_restoring()) {
-    WEIR_TRY(restore(tasks_.tasks().empty() ? timeout : std::min(timeout, kRestoreWait)));
-    timeout = Duration::zero();
-  } else if (membership_.is_settled() && !was_complete) {
+  const bool was_restoring = tasks_.is_restoring();
+  if (membership_.is_settled() && tasks_.count() < owned) {
     WEIR_TRY(create_tasks());
-    timeout = tasks_.is_restoring() ? Duration::zero() : std::min(timeout, kRestoreWait);
+    timeout = std::min(timeout, kRestoreWait);
+  }
+  if (was_restoring) {
+    WEIR_TRY(restore(tasks_.tasks().empty() ? timeout : std::min(timeout, kRestoreWait)));
+  }
+  if (was_restoring || tasks_.is_restoring()) {
+    timeout = Duration::zero();
   }
   core_.running(index_, is_complete() ? generation_ : 0);
   if (was_complete) {
@@ -196,7 +204,7 @@ bool Worker::may_run_tasks() {
 }
 
 Status Worker::create_tasks() {
-  if (tasks_.tasks().empty()) {
+  if (tasks_.count() == 0) {
     // If the transaction did commit, the restore reads it from the changelogs. Only a member that
     // owns tasks replaces a fenced producer, so a zombie cannot fence its successor.
     const Status settled = committer_->settle().status();
@@ -209,8 +217,8 @@ Status Worker::create_tasks() {
 }
 
 Status Worker::restore(Duration timeout) {
-  WEIR_TRY_ASSIGN(const bool is_restored, tasks_.restore(timeout));
-  if (!is_restored) {
+  WEIR_TRY_ASSIGN(const bool has_restored, tasks_.restore(timeout));
+  if (!has_restored) {
     return {};
   }
   if (!tasks_.tasks().empty() && has_uncommitted()) {

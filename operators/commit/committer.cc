@@ -28,6 +28,7 @@ Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& grou
   committer->schemas_ = std::make_unique<SchemaArchive>(backend, options.replication_factor);
   committer->group_ = &group;
   committer->is_member_ = options.is_member;
+  committer->check_member_ = std::move(options.check_member);
   committer->is_remote_ = backend.is_shared();
   if (options.is_member && backend.is_shared() && options.repeat_bytes_max > 0) {
     committer->sent_.emplace(options.repeat_bytes_max);
@@ -187,6 +188,7 @@ Status Committer::send_offsets(std::span<const PartitionOffset> offsets,
   if (is_member_ && member.generation < 0) {
     return Error(Errc::kFenced, fmt::format("no longer a member of group {}", member.group_id));
   }
+  WEIR_TRY(check_member_ ? check_member_(member) : Status());
   if (transactional_ == nullptr) {
     WEIR_ASSERT(group_ != nullptr);
     return group_->commit(offsets);

@@ -53,6 +53,8 @@ class Committer final : public RecordSink, public KeyedSink {
     std::int32_t replication_factor = -1;
     // A remote transaction is repeated from copies of its records. A larger one fails instead.
     std::size_t repeat_bytes_max = 0;
+    // Refuses offsets that the group would accept from this member. It may be empty.
+    std::function<Status(const GroupMetadata&)> check_member = {};
   };
 
   // Fences the previous user of the transactional id and aborts its open transaction. `group`
@@ -124,6 +126,7 @@ class Committer final : public RecordSink, public KeyedSink {
   Group* group_ = nullptr;
   std::string transactional_id_;
   TopicFilter joins_;
+  std::function<Status(const GroupMetadata&)> check_member_;
   std::vector<Route> routes_;                                  // by handle
   std::map<std::pair<std::string, bool>, SinkTopic> handles_;  // by name and whether it is keyed
   std::optional<SentRecords> sent_;  // nullopt: no transaction is repeated

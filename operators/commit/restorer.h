@@ -20,21 +20,25 @@ class Restorer {
   Restorer() = default;
   explicit Restorer(Mode mode) : mode_(mode) {}
 
-  // The stores outlive it. Errors: those of the log and the stores.
+  // Adds stores, which live until remove() or the end of the restorer. After an error, which is one
+  // of the log or the stores, it cannot continue.
   Status begin(Backend& backend, std::span<StoreLifecycle* const> stores);
+  void remove(const StoreLifecycle& store);
   // Polls once. Returns true when every store is restored.
   Result<bool> step(Duration timeout);
   std::uint64_t restored_records() const { return restored_; }
-  // What the store at this index of begin() still lacks.
-  const StoreLifecycle::Tail& tail(std::size_t index) const { return parts_[index].tail; }
+  // What a store still lacks.
+  const StoreLifecycle::Tail& tail(const StoreLifecycle& store) const;
+  bool is_done(const StoreLifecycle& store) const { return parts_[index_of(store)].is_done(); }
 
  private:
   struct Part {
-    StoreLifecycle* store = nullptr;
+    StoreLifecycle* store = nullptr;  // null once it is removed
     StoreLifecycle::Tail tail;
 
-    bool is_done() const { return tail.start.next_offset >= tail.end; }
+    bool is_done() const { return store == nullptr || tail.start.next_offset >= tail.end; }
   };
+  std::uint32_t index_of(const StoreLifecycle& store) const;
   Status apply(const RecordBlock& block);
   Status finish_if_done(std::uint32_t index);
 

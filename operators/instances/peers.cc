@@ -1,6 +1,8 @@
 #include "operators/instances/peers.h"
 
 #include "operators/commit/committer.h"
+#include "operators/instances/assignment_record.h"
+#include "operators/plan/plan.h"
 
 #include <weir/operators/app_snapshot.h>
 #include <weir/runtime/logger.h>
@@ -15,6 +17,8 @@ namespace weir::internal {
 namespace {
 
 constexpr std::string_view kOrderingAnnouncement = "/ordered";
+// Part of the transactional id, because version 0.5 derives that from the client id.
+constexpr std::string_view kClaimsAnnouncement = ".v2";
 
 bool lacks_ordering(const GroupView::Member& member) {
   return !member.producer_id.empty() && !member.announces_ordering;
@@ -29,6 +33,7 @@ Status Peers::open(const std::string& process_id, RepartitionOrder wanted) {
   has_groups_ = view.ok() || view.error().code() != Errc::kUnsupported;
   if (has_groups_) {
     WEIR_TRY(view.status());
+    claims_ = choose_claims();
   } else {
     process_id_ = "local";  // a successor takes over the transactional ids
   }
@@ -38,8 +43,25 @@ Status Peers::open(const std::string& process_id, RepartitionOrder wanted) {
   });
 }
 
-std::string Peers::thread_role(std::size_t thread) {
-  return fmt::format("thread-{}", thread);
+// A principal that was given only the topics of an earlier version keeps working.
+Peers::Claims Peers::choose_claims() const {
+  const std::string topic = assignment_topic_name(options_.application_id);
+  if (!is_legal_name(topic)) {
+    return Claims::kNone;
+  }
+  const Status described = backend_.admin().describe_topic(topic).status();
+  if (described.ok() || described.error().code() != Errc::kUnauthorized) {
+    return Claims::kMade;
+  }
+  WEIR_WARN(
+      "topic {} may not be used, so tasks move between instances without their state; allow "
+      "Create, Describe, DescribeConfigs, Read and Write on it application={}",
+      topic, options_.application_id);
+  return Claims::kNone;
+}
+
+std::string Peers::thread_role(std::size_t thread, Claims claims) {
+  return fmt::format("thread-{}{}", thread, claims == Claims::kMade ? kClaimsAnnouncement : "");
 }
 
 // An application id cannot contain a slash, so no other application has this prefix.
@@ -122,6 +144,8 @@ GroupView::Member Peers::parse(const GroupMemberDescription& member) const {
     if (parsed.announces_ordering) {
       parsed.producer_id.resize(parsed.producer_id.size() - kOrderingAnnouncement.size());
     }
+    parsed.makes_claims =
+        is_thread(parsed.producer_id) && parsed.producer_id.ends_with(kClaimsAnnouncement);
   }
   // A backend that wraps another one may not pass the client id on.
   const auto is_member = [&](const auto& thread) { return thread.second == member.member_id; };
@@ -129,6 +153,18 @@ GroupView::Member Peers::parse(const GroupMemberDescription& member) const {
     parsed.instance = local();
   }
   return parsed;
+}
+
+// An instance with a copy of the state directory has the same process id.
+bool Peers::shows_rival(const GroupView& view) const {
+  std::int64_t local = 0;
+  for (const GroupView::Member& member : view.members) {
+    if (member.makes_claims && !member.instance.is_local) {
+      return true;
+    }
+    local += member.makes_claims ? 1 : 0;
+  }
+  return view.is_stable && local > options_.num_stream_threads;
 }
 
 Result<GroupView> Peers::describe(const std::string& group) {
@@ -155,6 +191,9 @@ Result<GroupView> Peers::describe(const std::string& group) {
   }
   if (is_of_tasks) {
     all_announce_ = std::ranges::none_of(view.members, lacks_ordering);
+    if (claims_ == Claims::kMade && shows_rival(view)) {
+      has_rivals_ = true;
+    }
   }
   return view;
 }

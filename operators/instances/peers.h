@@ -7,6 +7,7 @@
 #include <weir/runtime/thread_annotations.h>
 
 #include <atomic>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -21,11 +22,14 @@ enum class RepartitionOrder { kArrival, kEventTime };
 // librdkafka cannot attach user data to a subscription, so members describe themselves in their
 // client id: <application.id>/<process id>/<role>[/ordered][@<application.server>]. The first three
 // parts are the transactional id of a stream thread. "/ordered" announces that the thread orders
-// repartition topics by event time as soon as all other members do.
+// repartition topics by event time as soon as all other members do. A role that ends in ".v2"
+// announces that it makes claims (TaskClaims).
 //
 // Threading: thread-safe after open().
 class Peers {
  public:
+  enum class Claims : std::uint8_t { kNone, kMade };
+
   // Borrows both.
   Peers(Backend& backend, const AppOptions& options) : backend_(backend), options_(options) {}
   // Also fences the stream threads of earlier runs.
@@ -35,7 +39,8 @@ class Peers {
   bool has_groups() const { return has_groups_; }
   const std::string& process_id() const { return process_id_; }
   InstanceInfo local() const { return {process_id_, options_.application_server, true}; }
-  static std::string thread_role(std::size_t thread);
+  static std::string thread_role(std::size_t thread, Claims claims);
+  std::string thread_role(std::size_t thread) const { return thread_role(thread, claims_); }
   std::string producer_id(const std::string& role) const;
   GroupOptions member_options(const std::string& role) const;
 
@@ -45,6 +50,10 @@ class Peers {
   bool is_ordering() const { return is_ordering_; }
   // Whether describe() has since seen a group for which agree_on_order() would choose otherwise.
   bool is_order_outdated() const { return wants_ordering_ && is_ordering_ != all_announce_; }
+
+  // Whether claims decide about this instance's tasks. They do from the moment at which describe()
+  // first sees another instance that makes them.
+  bool has_rivals() const { return has_rivals_; }
 
   void set_member_id(std::size_t thread, std::string member_id);
   bool has_all_threads(const GroupView& view) const;
@@ -58,11 +67,15 @@ class Peers {
  private:
   GroupView::Member parse(const GroupMemberDescription& member) const WEIR_REQUIRES(mutex_);
   bool is_thread(const std::string& producer) const;
+  Claims choose_claims() const;
+  bool shows_rival(const GroupView& view) const;
 
   Backend& backend_;
   const AppOptions& options_;
   bool has_groups_ = false;
   bool wants_ordering_ = false;
+  Claims claims_ = Claims::kNone;
+  std::atomic<bool> has_rivals_ = false;
   std::atomic<bool> is_ordering_ = false;
   std::atomic<bool> all_announce_ = true;
   std::string process_id_;

@@ -3,9 +3,10 @@
 #include "operators/commit/restorer.h"
 #include "operators/instances/store_pool.h"
 
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
-#include <vector>
 
 namespace weir::internal {
 
@@ -24,21 +25,31 @@ class Standbys {
 
   // Replaces the set of stores. Those that a task still holds are added by a later call.
   Status follow(const std::set<StorePool::Id>& ids);
-  bool empty() const { return stores_.empty(); }
-  // Applies new records, or releases the stores if a task needs one. Requires: !empty().
+  bool empty() const { return followed_.empty(); }
+  // Applies new records, and releases the stores that tasks need. Requires: !empty().
   Status step(Duration timeout);
+  // Whether the store lacks only what its task has written in about the last second.
+  bool is_current(const StorePool::Id& id) const;
   void release();
 
  private:
-  Status begin(const std::set<StorePool::Id>& ids);
+  // A standby catches up in rounds, each to the end of the changelog as it was at its beginning.
+  struct Followed {
+    StoreLifecycle* store = nullptr;
+    Offset round_end = kNoOffset;
+    MonotonicTime round_began = {};
+    bool is_current = false;
+  };
+
+  Status add(const std::set<StorePool::Id>& ids);
+  void release_if(const std::function<bool(const StorePool::Id&, const StoreLifecycle&)>& ends);
   Status apply(Duration timeout);
   Status discard_on_error(Status status);
 
   Backend& backend_;
   StorePool& pool_;
   const Clock& clock_;
-  std::set<StorePool::Id> ids_;
-  std::vector<StoreLifecycle*> stores_;
+  std::map<StorePool::Id, Followed> followed_;
   std::optional<Restorer> restorer_;
   MonotonicTime began_{};
 };

@@ -67,7 +67,7 @@ Status SessionStore::open(Backend& backend, const TopicPartition& changelog) {
 }
 
 Result<RestoreStep> SessionStore::restore() {
-  const StoreLifecycle::Tail& tail = restorer_->tail(0);
+  const StoreLifecycle::Tail& tail = restorer_->tail(*lifecycle_);
   const Offset before = tail.start.next_offset;
   WEIR_TRY_ASSIGN(const bool is_done, restorer_->step(Duration::zero()));
   restored_records_ = restorer_->restored_records();

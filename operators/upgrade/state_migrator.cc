@@ -209,8 +209,11 @@ Status StateMigrator::end_unlisted_transactions() {
     return {};
   }
   for (std::size_t i = 0; std::cmp_less(i, options_.num_stream_threads); ++i) {
-    WEIR_TRY(fence_producer(log_, fmt::format("{}/{}/{}", options_.application_id,
-                                              directory_.process_id(), Peers::thread_role(i))));
+    for (const Peers::Claims claims : {Peers::Claims::kMade, Peers::Claims::kNone}) {
+      WEIR_TRY(fence_producer(
+          log_, fmt::format("{}/{}/{}", options_.application_id, directory_.process_id(),
+                            Peers::thread_role(i, claims))));
+    }
   }
   return check_no_open_transaction(log_.admin(), recorded_);
 }

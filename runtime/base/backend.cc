@@ -15,10 +15,15 @@ Result<std::vector<PartitionOffsets>> Admin::list_partition_offsets(
 
 Status Admin::delete_partition_records(
     std::span<const std::pair<TopicPartition, Offset>> partitions) {
+  Status first;
   for (const auto& [partition, before] : partitions) {
-    WEIR_TRY(delete_records(partition, before));
+    Status deleted = delete_records(partition, before);
+    if (!deleted.ok() && is_retriable(deleted.error().code())) {
+      return deleted;  // during an outage, each further partition would take a whole timeout
+    }
+    first = first.ok() ? std::move(deleted) : std::move(first);
   }
-  return {};
+  return first;
 }
 
 }  // namespace weir

@@ -16,6 +16,8 @@ namespace {
 constexpr std::string_view kCooperativeSticky = "cooperative-sticky";
 constexpr Duration kLeaveTimeout = std::chrono::seconds(3);
 constexpr Duration kLeavePoll = std::chrono::milliseconds(10);
+// The default of AppOptions. Like that of GroupOptions, it yields to a client property.
+constexpr Duration kPipelineSessionTimeout = std::chrono::seconds(10);
 
 // As in Java, a list that includes an eager assignor rebalances eagerly.
 std::string strategy_of(const std::vector<std::string>& assignors) {
@@ -44,7 +46,9 @@ ClientSpec member_spec(const std::string& group, const GroupOptions& options) {
   spec.required = {{"group.id", group},
                    {"partition.assignment.strategy", strategy_of(options.assignors)}};
   const GroupOptions unset;
-  (options.session_timeout == unset.session_timeout ? spec.defaults : spec.required)
+  const bool is_default_session = options.session_timeout == unset.session_timeout ||
+                                  options.session_timeout == kPipelineSessionTimeout;
+  (is_default_session ? spec.defaults : spec.required)
       .emplace("session.timeout.ms", std::to_string(session_ms));
   const bool is_default_interval = options.max_poll_interval == unset.max_poll_interval ||
                                    options.max_poll_interval == internal::kSessionMaxPollInterval;

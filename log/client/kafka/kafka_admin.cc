@@ -297,14 +297,31 @@ Result<std::optional<Offset>> KafkaAdmin::offset_for_time(const TopicPartition& 
 }
 
 Status KafkaAdmin::delete_records(const TopicPartition& partition, Offset before) {
-  const std::string action = fmt::format("delete records before offset {}", before.value());
+  const std::pair one(partition, before);
+  return delete_partition_records({&one, 1});
+}
+
+Status KafkaAdmin::delete_partition_records(
+    std::span<const std::pair<TopicPartition, Offset>> partitions) {
+  if (partitions.empty()) {
+    return {};
+  }
+  const std::string action = partitions.size() == 1 ? fmt::format("delete records before offset {}",
+                                                                  partitions.front().second.value())
+                                                    : "delete records";
+  std::vector<TopicPartition> names;
+  const ListPtr list = partition_list({});
+  for (const auto& [name, before] : partitions) {
+    names.push_back(name);
+    rd_kafka_topic_partition_list_add(list.get(), name.topic.c_str(), name.partition.value())
+        ->offset = before.value();
+  }
   const auto send = [&](auto* options, auto* queue) {
-    auto* change =
-        rd_kafka_DeleteRecords_new(partition_list({&partition, 1}, before.value()).get());
+    auto* change = rd_kafka_DeleteRecords_new(list.get());
     rd_kafka_DeleteRecords(client_.get(), &change, 1, options, queue);
     rd_kafka_DeleteRecords_destroy(change);
   };
-  return ask_leaders(client_, {&partition, 1}, [&](Duration timeout) -> Status {
+  return ask_leaders(client_, names, [&](Duration timeout) -> Status {
     WEIR_TRY_ASSIGN(const EventPtr event, client_.request(action, timeout, send));
     return client_.check(rd_kafka_DeleteRecords_result_offsets(event.get()), action);
   });

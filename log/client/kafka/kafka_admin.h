@@ -36,6 +36,8 @@ class KafkaAdmin final : public Admin {
     return std::optional<Offset>();
   }
   Status delete_records(const TopicPartition& partition, Offset before) override;
+  Status delete_partition_records(
+      std::span<const std::pair<TopicPartition, Offset>> partitions) override;
 
   Result<std::vector<std::string>> list_groups() override;
   Result<std::vector<PartitionOffset>> group_offsets(const std::string& group) override;

@@ -53,6 +53,11 @@ class DeferredAdmin final : public Admin {
     WEIR_TRY_ASSIGN(Backend* const log, connect_());
     return log->admin().delete_records(partition, before);
   }
+  Status delete_partition_records(
+      std::span<const std::pair<TopicPartition, Offset>> partitions) override {
+    WEIR_TRY_ASSIGN(Backend* const log, connect_());
+    return log->admin().delete_partition_records(partitions);
+  }
   Status grow_topic(const std::string& name, std::int32_t partitions,
                     OrderedGrowth ordered) override {
     WEIR_TRY_ASSIGN(Backend* const log, connect_());
