@@ -21,7 +21,7 @@ LARGE_CLASSES = {
     ("log/storage/partition/local_partition.h", "LocalPartition"): 53,
     ("log/storage/segment/segment.h", "Segment"): 31,
     ("log/storage/wal/write_ahead_log.cc", "WriteAheadLog::Core"): 38,
-    ("operators/app/app_core.h", "AppCore"): 50,
+    ("operators/app/app_core.h", "AppCore"): 40,
     ("operators/task/task.h", "Task"): 39,
     ("runtime/lane/lane_shard.h", "LaneShard"): 31,
     ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 46,

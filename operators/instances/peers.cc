@@ -5,6 +5,7 @@
 #include "operators/plan/plan.h"
 
 #include <weir/operators/app_snapshot.h>
+#include <weir/operators/internal/member_claims.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -25,6 +26,15 @@ bool lacks_ordering(const GroupView::Member& member) {
 }
 
 }  // namespace
+
+bool makes_claims(std::string_view client_id) {
+  std::string_view producer = client_id.substr(0, client_id.find('@'));
+  if (producer.ends_with(kOrderingAnnouncement)) {
+    producer.remove_suffix(kOrderingAnnouncement.size());
+  }
+  return producer.ends_with(kClaimsAnnouncement) &&
+         producer.substr(producer.rfind('/') + 1).starts_with("thread-");
+}
 
 Status Peers::open(const std::string& process_id, RepartitionOrder wanted) {
   wants_ordering_ = wanted == RepartitionOrder::kEventTime;
@@ -144,8 +154,7 @@ GroupView::Member Peers::parse(const GroupMemberDescription& member) const {
     if (parsed.announces_ordering) {
       parsed.producer_id.resize(parsed.producer_id.size() - kOrderingAnnouncement.size());
     }
-    parsed.makes_claims =
-        is_thread(parsed.producer_id) && parsed.producer_id.ends_with(kClaimsAnnouncement);
+    parsed.makes_claims = makes_claims(client);
   }
   // A backend that wraps another one may not pass the client id on.
   const auto is_member = [&](const auto& thread) { return thread.second == member.member_id; };

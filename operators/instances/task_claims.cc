@@ -212,12 +212,12 @@ TaskClaims::Census TaskClaims::take_census(const InstanceReport::Content& own) c
 
 // Members that make no claims run the tasks that the group gives them. Instances with other tasks
 // would compute another placement, so they move none, and the group decides about the rest.
-std::vector<TaskPlace> TaskClaims::placements_of(const Census& census) const {
+std::vector<PlacedTask> TaskClaims::placements_of(const Census& census) const {
   const bool follows_group = view_.has_member_without_claims();
   if (!follows_group && !census.has_other_layout) {
     return place_tasks(census.input);
   }
-  std::vector<TaskPlace> placements;
+  std::vector<PlacedTask> placements;
   for (std::size_t i = 0; i < tasks_.size(); ++i) {
     std::optional<std::size_t> owner = follows_group ? std::nullopt : census.input.tasks[i].holder;
     const GroupView::Member* assigned = view_.owner(tasks_[i].lead);
@@ -230,7 +230,7 @@ std::vector<TaskPlace> TaskClaims::placements_of(const Census& census) const {
 }
 
 void TaskClaims::follow(Thread& thread, const Census& census,
-                        const std::vector<TaskPlace>& placements) {
+                        const std::vector<PlacedTask>& placements) {
   const auto is_self = [&](std::optional<std::size_t> member) {
     return member.has_value() && census.members[*member]->member_id == thread.member_id;
   };
@@ -253,7 +253,7 @@ void TaskClaims::follow(Thread& thread, const Census& census,
 }
 
 TaskClaims::Outlook TaskClaims::outlook_of(const Census& census,
-                                           const std::vector<TaskPlace>& placements) const {
+                                           const std::vector<PlacedTask>& placements) const {
   Outlook outlook;
   outlook.view = view_;
   outlook.view.claimants.emplace();
@@ -286,7 +286,7 @@ std::optional<TaskClaims::Outlook> TaskClaims::decide() {
     return std::nullopt;
   }
   const Census census = take_census(content());
-  const std::vector<TaskPlace> placements = placements_of(census);
+  const std::vector<PlacedTask> placements = placements_of(census);
   for (Thread& thread : threads_) {
     if (!thread.member_id.empty()) {
       follow(thread, census, placements);

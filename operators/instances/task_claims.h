@@ -94,9 +94,9 @@ class TaskClaims {
   bool is_own(const std::string& member_id) const { return thread_of(member_id).has_value(); }
   InstanceReport::Content content() const;
   Census take_census(const InstanceReport::Content& own) const;
-  std::vector<TaskPlace> placements_of(const Census& census) const;
-  void follow(Thread& thread, const Census& census, const std::vector<TaskPlace>& placements);
-  Outlook outlook_of(const Census& census, const std::vector<TaskPlace>& placements) const;
+  std::vector<PlacedTask> placements_of(const Census& census) const;
+  void follow(Thread& thread, const Census& census, const std::vector<PlacedTask>& placements);
+  Outlook outlook_of(const Census& census, const std::vector<PlacedTask>& placements) const;
 
   std::vector<TaskSpec> tasks_;
   std::uint32_t layout_ = 0;

@@ -21,7 +21,7 @@ class Placer {
     }
   }
 
-  std::vector<TaskPlace> place() && {
+  std::vector<PlacedTask> place() && {
     // Stages with state choose first, so that the others even out the totals.
     std::map<std::pair<bool, std::size_t>, std::vector<std::size_t>> stages;
     for (std::size_t task = 0; task < input_.tasks.size(); ++task) {
@@ -111,7 +111,7 @@ class Placer {
   void choose_owners(const std::vector<std::size_t>& tasks) {
     std::vector<std::int64_t> borrowed(input_.threads.size());
     for (const std::size_t task : tasks) {
-      TaskPlace& placement = placements_[task];
+      PlacedTask& placement = placements_[task];
       const std::optional<std::size_t> holder = input_.tasks[task].holder;
       WEIR_ASSERT(placement.target.has_value());
       const std::size_t target = *placement.target;
@@ -133,14 +133,14 @@ class Placer {
   }
 
   const PlacementInput& input_;
-  std::vector<TaskPlace> placements_;
+  std::vector<PlacedTask> placements_;
   std::vector<std::size_t> takers_;  // the threads of instances that stay
   std::vector<std::size_t> totals_;  // by thread: stages in which it has one task more than others
 };
 
 }  // namespace
 
-std::vector<TaskPlace> place_tasks(const PlacementInput& input) {
+std::vector<PlacedTask> place_tasks(const PlacementInput& input) {
   return Placer(input).place();
 }
 

@@ -31,7 +31,7 @@ struct PlacementInput {
   std::vector<std::size_t> threads;  // the instance of each
 };
 
-struct TaskPlace {
+struct PlacedTask {
   std::optional<std::size_t> owner;   // the thread that should have the task now
   std::optional<std::size_t> target;  // the one that gets it as soon as its state is current
 };
@@ -42,6 +42,6 @@ struct TaskPlace {
 // tasks as possible have another target than their holder. A task with state stays with its holder
 // until another instance is current. One without a holder goes where the most state is. If all
 // instances are leaving, nothing moves.
-std::vector<TaskPlace> place_tasks(const PlacementInput& input);
+std::vector<PlacedTask> place_tasks(const PlacementInput& input);
 
 }  // namespace weir::internal

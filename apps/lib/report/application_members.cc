@@ -1,5 +1,6 @@
 #include "apps/lib/report/application_members.h"
 
+#include <weir/operators/internal/member_claims.h>
 #include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/internal/member_hosts.h>
 
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
+#include <set>
 #include <sys/socket.h>
 
 namespace weir::report {
@@ -53,6 +55,18 @@ std::string announced_server(const internal::ApplicationRuns& runs, const std::s
   return is_wildcard ? "any" + address.substr(address.rfind(':')) : address;
 }
 
+// If so, only the instances themselves can tell which tasks they run.
+bool is_divided_by_claims(const std::string& application_id, const GroupDescription& group) {
+  std::set<std::string> instances;
+  for (const GroupMemberDescription& member : group.members) {
+    if (!internal::makes_claims(member.client_id)) {
+      return false;
+    }
+    instances.insert(instance_of_member(application_id, member).id);
+  }
+  return instances.size() > 1;
+}
+
 }  // namespace
 
 std::optional<std::string> member_address(std::string_view server, std::string_view member_host) {
@@ -87,6 +101,7 @@ Result<std::vector<ApplicationInstance>> group_instances(Admin& admin,
         found.error().code() != Errc::kUnsupported) {
       return found.error();
     }
+    const bool has_claims = found.ok() && is_divided_by_claims(application_id, *found);
     for (std::size_t i = 0; found.ok() && i < found->members.size(); ++i) {
       const GroupMemberDescription& member = found->members[i];
       const InstanceInfo named = instance_of_member(application_id, member);
@@ -101,7 +116,9 @@ Result<std::vector<ApplicationInstance>> group_instances(Admin& admin,
              .address = recorded.value_or(member_address(named.server, member.host).value_or("")),
              .recorded_address = recorded.value_or("")});
       }
-      instance->partitions.insert(member.partitions.begin(), member.partitions.end());
+      if (!has_claims) {
+        instance->partitions.insert(member.partitions.begin(), member.partitions.end());
+      }
       instance->member_ids.insert(fmt::format("{}/{}", group, member.member_id));
     }
   }
