@@ -1,9 +1,9 @@
 #include "log/s3/credential_fetcher.h"
 
 #include "log/s3/s3_errors.h"
-#include "log/s3/shell_command.h"
 #include "log/s3/xml_element.h"
 
+#include <weir/runtime/internal/shell_command.h>
 #include <weir/runtime/internal/text.h>
 
 #include <fmt/format.h>
@@ -75,7 +75,8 @@ Result<IssuedCredentials> CredentialFetcher::from_files() const {
 
 Result<IssuedCredentials> CredentialFetcher::from_process() const {
   WEIR_TRY_ASSIGN(const std::string output,
-                  run_shell_command(source_.command, source_.origin.time_max, cancelled_));
+                  weir::internal::run_shell_command(source_.command, source_.origin.time_max,
+                                                    "timeout_ms in the URL", cancelled_));
   return parse_process_credentials(output);
 }
 

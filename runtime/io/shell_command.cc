@@ -1,6 +1,5 @@
-#include "log/s3/shell_command.h"
-
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/shell_command.h>
 
 #include <fmt/format.h>
 
@@ -14,7 +13,7 @@
 #include <system_error>
 #include <unistd.h>
 
-namespace weir::log::s3 {
+namespace weir::internal {
 namespace {
 
 constexpr std::size_t kCommandOutputBytesMax = 64U << 10U;
@@ -75,6 +74,7 @@ Status check_exit_status(int status) {
 
 // Waits for the exit, and not for the end of the pipe, which an agent that it starts may keep open.
 Result<std::string> await_output(pid_t child, int pipe, std::chrono::milliseconds timeout,
+                                 std::string_view timeout_setting,
                                  const std::atomic<bool>& cancelled) {
   const MonotonicTime deadline = system_clock().monotonic() + timeout;
   for (std::string output;;) {
@@ -93,8 +93,8 @@ Result<std::string> await_output(pid_t child, int pipe, std::chrono::millisecond
     } else if (system_clock().monotonic() >= deadline) {
       stopped = Error(Errc::kUnavailable,
                       fmt::format("it did not end within {} ms; check that it does not wait for "
-                                  "input, or raise timeout_ms in the URL",
-                                  timeout.count()));
+                                  "input, or raise {}",
+                                  timeout.count(), timeout_setting));
     }
     if (!stopped.ok()) {
       if (!has_ended) {
@@ -112,6 +112,7 @@ Result<std::string> await_output(pid_t child, int pipe, std::chrono::millisecond
 }  // namespace
 
 Result<std::string> run_shell_command(const std::string& command, std::chrono::milliseconds timeout,
+                                      std::string_view timeout_setting,
                                       const std::atomic<bool>& cancelled) {
   std::array<int, 2> pipe{};
   if (::pipe2(pipe.data(), O_CLOEXEC) != 0) {
@@ -121,10 +122,11 @@ Result<std::string> run_shell_command(const std::string& command, std::chrono::m
   // The writing end stays open here, so that poll() still waits after the command has closed it.
   const Result<pid_t> child = spawn_shell(command, pipe[1]);
   Result<std::string> output =
-      child.ok() ? await_output(*child, pipe[0], timeout, cancelled) : child.error();
+      child.ok() ? await_output(*child, pipe[0], timeout, timeout_setting, cancelled)
+                 : child.error();
   ::close(pipe[0]);
   ::close(pipe[1]);
   return output;
 }
 
-}  // namespace weir::log::s3
+}  // namespace weir::internal
