@@ -41,25 +41,17 @@ Status KafkaAdmin::request_topic(const TopicSpec& spec) {
   });
 }
 
-// Each retry has fewer settings than the request before it.
 Status KafkaAdmin::request_portable_topic(TopicSpec spec) {
-  TopicConfig dropped;
-  Status created = request_topic(spec);
-  while (!created.ok() && created.error().code() == Errc::kInvalidConfig) {
-    TopicConfig refused = take_refused_settings(spec.config, created.error().message());
-    // A Weir server accepts Weir's own settings, and Kafka rejects them.
-    if (refused.empty() &&
-        spec.config.erase("weir.durability") + spec.config.erase("weir.ordered") == 0) {
-      break;
-    }
-    dropped.merge(refused);
-    created = request_topic(spec);
-  }
-  for (const auto& [name, value] : created.ok() ? dropped : TopicConfig()) {
+  const auto create = [&](const TopicConfig& config) {
+    spec.config = config;
+    return request_topic(spec);
+  };
+  WEIR_TRY_ASSIGN(const TopicConfig dropped, create_with_accepted_settings(spec.config, create));
+  for (const auto& [name, value] : dropped) {
     WEIR_WARN("the broker refuses a setting, so the topic has the broker's default topic={} {}={}",
               spec.name, name, value);
   }
-  return created;
+  return {};
 }
 
 Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
