@@ -86,7 +86,7 @@ endif()
 
 file(GLOB kafka_sources CONFIGURE_DEPENDS log/client/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
-  BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)
+  BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 file(GLOB_RECURSE server_sources CONFIGURE_DEPENDS log/cluster/*.cc log/server/*.cc)
 weir_library(server DEPENDS log kafka SOURCES ${server_sources}
   HEADERS log/include/weir/log/server.h log/include/weir/log/shared_log.h

@@ -70,7 +70,9 @@ Status set_properties(rd_kafka_conf_t* conf, const Properties& properties,
     }
   }
   if (lacks_oidc) {
-    problems += "; use a librdkafka that was built with libcurl, or set KafkaOptions::oauth_token";
+    problems +=
+        "; use a librdkafka that was built with libcurl, or set weir.oauth.token.command or "
+        "KafkaOptions::oauth_token";
   }
   return problems.empty() ? Status() : Error(Errc::kInvalidConfig, problems);
 }
@@ -354,7 +356,7 @@ void Client::forget_coordinator_lookup() {
 void Client::refresh_token(rd_kafka_t* handle) {
   const Result<OAuthToken> token = context_->tokens().get(system_clock().now());
   if (!token.ok()) {
-    const std::string cause = "KafkaOptions::oauth_token failed: " + token.error().message();
+    const std::string cause = "the source of OAuth tokens failed: " + token.error().message();
     rd_kafka_oauthbearer_set_token_failure(handle, cause.c_str());
     return;
   }

@@ -1,6 +1,7 @@
 #include "log/client/kafka/client_config.h"
 
 #include "log/client/kafka/handles.h"
+#include "log/client/kafka/token_command.h"
 
 #include <weir/runtime/logger.h>
 
@@ -192,6 +193,25 @@ Status translate_names(Properties& properties) {
   return {};
 }
 
+Status take_token_command(ClientConfig& config) {
+  const auto command = take_property(config.properties, kTokenCommandProperty);
+  if (!command) {
+    return {};
+  }
+  if (command->empty() || command->find('\0') != std::string::npos) {
+    return Error(Errc::kInvalidConfig, "weir.oauth.token.command must be a shell command");
+  }
+  if (config.oauth_token || config.properties.contains("sasl.oauthbearer.method")) {
+    return Error(Errc::kInvalidConfig,
+                 "weir.oauth.token.command cannot be combined with sasl.oauthbearer.method or "
+                 "KafkaOptions::oauth_token; set only one source of tokens");
+  }
+  config.oauth_token = [text = *command, timeout = config.api_timeout] {
+    return run_token_command(text, timeout);
+  };
+  return {};
+}
+
 // Without a token, librdkafka never connects and reports only a transport failure.
 Status check_token_source(const ClientConfig& config) {
   const auto is = [&config](const char* name, std::string_view value) {
@@ -204,15 +224,17 @@ Status check_token_source(const ClientConfig& config) {
       (is("security.protocol", "sasl_ssl") || is("security.protocol", "sasl_plaintext"));
   if (config.oauth_token && !uses_tokens) {
     return Error(Errc::kInvalidConfig,
-                 "KafkaOptions::oauth_token needs sasl.mechanism=OAUTHBEARER and a "
+                 "weir.oauth.token.command and KafkaOptions::oauth_token need "
+                 "sasl.mechanism=OAUTHBEARER and a "
                  "security.protocol of SASL_SSL or SASL_PLAINTEXT");
   }
   if (uses_tokens && !config.oauth_token && !is("sasl.oauthbearer.method", "oidc") &&
       !config.properties.contains("enable.sasl.oauthbearer.unsecure.jwt") &&
       !config.properties.contains("plugin.library.paths")) {
-    return Error(Errc::kInvalidConfig,
-                 "sasl.mechanism=OAUTHBEARER has no source of tokens; set "
-                 "sasl.oauthbearer.method=oidc and its properties, or KafkaOptions::oauth_token");
+    return Error(
+        Errc::kInvalidConfig,
+        "sasl.mechanism=OAUTHBEARER has no source of tokens; set weir.oauth.token.command, "
+        "sasl.oauthbearer.method=oidc and its properties, or KafkaOptions::oauth_token");
   }
   return {};
 }
@@ -259,8 +281,6 @@ Result<ClientConfig> ClientConfig::parse(const std::string& bootstrap_servers,
   WEIR_TRY(translate_names(config.properties));
   WEIR_TRY(translate_jaas(config.properties));
   WEIR_TRY(translate_tls(config.properties));
-  config.oauth_token = options.oauth_token;
-  WEIR_TRY(check_token_source(config));
   config.secrets = secrets_in(config.properties);
 
   WEIR_TRY_ASSIGN(
@@ -270,6 +290,9 @@ Result<ClientConfig> ClientConfig::parse(const std::string& bootstrap_servers,
     return Error(Errc::kInvalidConfig, "default.api.timeout.ms must be from 1 to 1800000");
   }
   config.api_timeout = std::chrono::milliseconds(timeout_ms);
+  config.oauth_token = options.oauth_token;
+  WEIR_TRY(take_token_command(config));
+  WEIR_TRY(check_token_source(config));
   WEIR_TRY_ASSIGN(config.replication_factor, take_integer(config.properties, "replication.factor",
                                                           options.replication_factor));
   if (config.replication_factor < 1 && config.replication_factor != -1) {
