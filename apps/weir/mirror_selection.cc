@@ -13,8 +13,8 @@ namespace {
 
 // These topics refer to offsets of their own log, so a copy of them would be wrong.
 bool looks_like_bookkeeping(const TopicDescription& topic) {
-  const auto suffixes = {kMirrorPositionSuffix, ".redriven",         "-changelog",
-                         "-repartition",        "-session-lane-map", "-redrive"};
+  const auto suffixes = {kMirrorPositionSuffix, ".redriven", "-changelog", "-repartition",
+                         "-session-lane-map",   "-redrive",  "-weir-plans"};
   return topic.internal || topic.name.starts_with('_') ||
          std::ranges::any_of(suffixes,
                              [&](const char* suffix) { return topic.name.ends_with(suffix); });

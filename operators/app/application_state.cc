@@ -9,6 +9,7 @@
 
 #include <weir/operators/application_state.h>
 #include <weir/operators/internal/application_runs.h>
+#include <weir/operators/internal/plan_topics.h>
 #include <weir/runtime/internal/lock_probe.h>
 #include <weir/runtime/settings.h>
 
@@ -193,7 +194,7 @@ Result<ApplicationPlan> read_application_plan(FileSystem& files, const Applicati
 
 Result<ApplicationPlan> read_application_plan(Backend& log, FileSystem& files,
                                               const ApplicationFolder& folder) {
-  internal::PlanRegistry registry(log);
+  internal::PlanRegistry registry(log, folder.application_id);
   WEIR_TRY(registry.load());
   WEIR_TRY_ASSIGN(auto plan, registry.plan(folder.application_id));
   if (plan) {
@@ -224,7 +225,7 @@ Result<std::map<std::string, Result<ApplicationPlan>>> read_application_plans(
 }
 
 Status forget_application_plan(Backend& log, FileSystem& files, const ApplicationFolder& folder) {
-  internal::PlanRegistry registry(log);
+  internal::PlanRegistry registry(log, folder.application_id);
   WEIR_TRY(registry.load());
   WEIR_TRY_ASSIGN(auto plan, registry.plan(folder.application_id));
   if (!plan) {
@@ -240,15 +241,14 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
     WEIR_TRY(registry.end_move(state.changelog));
     WEIR_TRY(registry.erase_placements(state.group, state.sources));
   }
-  WEIR_TRY_ASSIGN(auto runs, internal::read_application_runs(log));
-  WEIR_TRY(internal::write_application_runs(log, folder.application_id, runs[folder.application_id],
-                                            {}));
+  WEIR_TRY_ASSIGN(const auto runs, internal::read_runs_of(log, folder.application_id));
+  WEIR_TRY(internal::write_application_runs(log, folder.application_id, runs, {}));
   return registry.reset_plan(folder.application_id, plan->generation);
 }
 
 Result<bool> downgrade_application(Backend& log, FileSystem& files, const ApplicationFolder& folder,
                                    DowngradeMode mode) {
-  internal::PlanRegistry registry(log);
+  internal::PlanRegistry registry(log, folder.application_id);
   WEIR_TRY(registry.load());
   WEIR_TRY_ASSIGN(const auto in_log, registry.plan(folder.application_id));
   WEIR_TRY_ASSIGN(auto in_file, internal::read_plan_file(files, path_of(folder)));

@@ -123,13 +123,31 @@ Status correct_settings(Admin& admin, const RecordedPlan& next, const KnownTopic
       WEIR_TRY(correct_repartition_settings(admin, repartition.topic));
     }
   }
-  // The state directory has a copy of the plan, so this topic does not prevent a start.
-  if (const Status plans =
-          is_kept(kPlansTopic) ? correct_changelog_settings(admin, kPlansTopic) : Status();
-      !plans.ok()) {
+  return {};
+}
+
+// The state directory has a copy of the plan, so this topic does not prevent a start.
+void correct_shared_plans_settings(Admin& admin) {
+  if (const Status plans = correct_changelog_settings(admin, kPlansTopic); !plans.ok()) {
     WEIR_WARN("recorded plans can be lost error=\"{}\"", plans.error().to_string());
   }
-  return {};
+}
+
+PlansOwner as_plans_owner(const Plan& plan, const AppOptions& options, StateDirectory& directory) {
+  const Result<std::optional<RecordedPlan>> file = directory.read_plan();
+  const RecordedPlan local = file.ok() ? file->value_or(RecordedPlan()) : RecordedPlan();
+  PlansOwner owner{.id = options.application_id,
+                   .groups = {options.application_id},
+                   .has_local_plan = !file.ok() || local.application_id == options.application_id,
+                   .replication_factor = static_cast<std::int32_t>(options.replication_factor)};
+  const RecordedPlan program = describe_program(plan, options);
+  for (const RecordedState& state : states_of(program)) {
+    owner.changelogs.push_back(state.changelog);
+  }
+  for (const RecordedPlan::Lanes& lanes : program.lanes) {
+    owner.groups.push_back(lanes.group);
+  }
+  return owner;
 }
 
 // Without committed offsets, the first start has not created its topics yet.
@@ -317,6 +335,9 @@ Result<TopicPlan> InternalTopicManager::divide_topics(const std::set<std::string
 }
 
 Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(RepartitionOrder order) {
+  if (is_starting_) {
+    WEIR_TRY(choose_plans_topic(log_, as_plans_owner(plan_, options_, directory_)));
+  }
   // A member does not tell its version. Ask before load(): a member has already recorded its plan.
   const bool wants_pauses = std::ranges::any_of(plan_.stores, may_withhold_results);
   std::optional<std::string> other;
@@ -351,6 +372,9 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 
   WEIR_TRY(correct_settings(log_.admin(), next, known, migration, migrator_.recorded()));
+  if (migrator_.registry().topic() == kPlansTopic && known.contains(kPlansTopic)) {
+    correct_shared_plans_settings(log_.admin());
+  }
   warn_of_deleted_changelogs(log_.admin(), next, known, migration, migrator_.recorded());
   WEIR_TRY(rewind_recreated_inputs(topics, known));
   WEIR_TRY(migrator_.apply(migration, std::move(next), topics.internal_topics));
@@ -404,7 +428,8 @@ Result<bool> InternalTopicManager::record_families() {
   if (are_families_recorded_) {
     return true;
   }
-  PlanRegistry registry(log_, static_cast<std::int32_t>(options_.replication_factor));
+  PlanRegistry registry(log_, options_.application_id,
+                        static_cast<std::int32_t>(options_.replication_factor));
   WEIR_TRY(registry.load());
   WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> in_log, registry.plan(options_.application_id));
   RecordedPlan shared = in_log.value_or(migrator_.recorded());

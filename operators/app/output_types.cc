@@ -6,6 +6,7 @@
 #include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/output_types.h>
+#include <weir/operators/internal/plan_topics.h>
 #include <weir/operators/topology.h>
 
 #include <algorithm>
@@ -66,8 +67,14 @@ OutputTypes output_types(const Topology& topology) {
   return output_types(topology.plan());
 }
 
-// Unlike PlanRegistry, it reads the topic only once, because commands wait for it.
 Result<OutputTypes> read_output_types(Backend& log) {
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, list_plans_topics(log.admin()));
+  return read_output_types_in(log, topics);
+}
+
+// Unlike PlanRegistry, it reads each topic only once, because commands wait for it.
+Result<OutputTypes> read_output_types_in(Backend& log,
+                                         const std::vector<TopicDescription>& topics) {
   std::map<std::string, std::string> plans;
   const auto keep = [&plans](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
     if (record.key.view_or_empty().starts_with("plan/")) {
@@ -77,7 +84,7 @@ Result<OutputTypes> read_output_types(Backend& log) {
     }
     return true;
   };
-  WEIR_TRY(scan_committed(log, {kPlansTopic, PartitionId(0)}, Offset(0), keep).status());
+  WEIR_TRY(scan_all_plans(log, topics, PlansScan::kAllRecords, keep));
   OutputTypes types;
   for (const auto& [key, bytes] : plans) {
     if (const Result<RecordedPlan> plan = decode_recorded_plan(bytes); plan.ok()) {

@@ -1,5 +1,6 @@
 #include "operators/app/run_recorder.h"
 
+#include <weir/operators/internal/plan_topics.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/logger.h>
 
@@ -137,8 +138,8 @@ void RunRecorder::finish(Duration wait) {
 Status RunRecorder::update(Stage stage) {
   const AppOptions& options = core_.options();
   const Timestamp now = core_.environment().clock.now();
-  WEIR_TRY_ASSIGN(auto all, read_application_runs(core_.backend()));
-  const ApplicationRuns& recorded = all[options.application_id];
+  WEIR_TRY_ASSIGN(const ApplicationRuns recorded,
+                  read_runs_of(core_.backend(), options.application_id));
   ApplicationRuns wanted = recorded;
   // The members have taken over the tasks of an instance that died.
   std::erase_if(wanted.instances, [&](const auto& entry) {

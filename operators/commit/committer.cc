@@ -25,7 +25,8 @@ constexpr Duration kGenerationPoll = std::chrono::milliseconds(2);
 Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& group,
                                                    Options options) {
   auto committer = std::make_unique<Committer>(nullptr);
-  committer->schemas_ = std::make_unique<SchemaArchive>(backend, options.replication_factor);
+  committer->schemas_ =
+      std::make_unique<SchemaArchive>(backend, options.plans_owner, options.replication_factor);
   committer->group_ = &group;
   committer->is_member_ = options.is_member;
   committer->is_remote_ = backend.is_shared();

@@ -49,7 +49,8 @@ class Committer final : public RecordSink, public KeyedSink {
     // The group was joined: offsets are refused while it has no generation, because Kafka would
     // accept them from anyone.
     bool is_member = false;
-    // Of __weir_plans, if a schema has to be recorded before that topic exists.
+    std::string plans_owner = {};  // as for plans_topic_of()
+    // Of the plans topic, if a schema has to be recorded before that topic exists.
     std::int32_t replication_factor = -1;
     // A remote transaction is repeated from copies of its records. A larger one fails instead.
     std::size_t repeat_bytes_max = 0;

@@ -37,6 +37,7 @@ Committer::Options committer_options(const Plan& plan, const AppOptions& options
                                          .transactional_id = transactional_id,
                                          .transaction_timeout = std::chrono::milliseconds(
                                              options.transaction_timeout_ms)}};
+  result.plans_owner = id;
   result.requires_transactions = is_exactly_once(options);
   result.has_state = !plan.stores.empty() || !plan.repartition_topics.empty();
   result.repeat_bytes_max =

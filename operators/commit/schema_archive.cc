@@ -1,9 +1,9 @@
 #include "operators/commit/schema_archive.h"
 
 #include "operators/commit/log_scan.h"
-#include "operators/commit/state_topics.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
@@ -15,9 +15,10 @@ std::string schema_key(const StoredSchemas::Entry& schema) {
   return std::string(kSchemaKeyPrefix).append(schema.id);
 }
 
-Status write_schemas(Backend& log, const std::vector<StoredSchemas::Entry>& schemas) {
+Status write_schemas(Backend& log, const std::string& name,
+                     const std::vector<StoredSchemas::Entry>& schemas) {
   WEIR_TRY_ASSIGN(const auto sink, log.make_sink({}));
-  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(kPlansTopic));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(name));
   for (const StoredSchemas::Entry& schema : schemas) {
     const std::string key = schema_key(schema);
     const RecordRef record{.key = ByteView(key), .value = ByteView(schema.text), .headers = {}};
@@ -28,12 +29,6 @@ Status write_schemas(Backend& log, const std::vector<StoredSchemas::Entry>& sche
 
 }  // namespace
 
-Status create_plans_topic(Admin& admin, std::int32_t replication_factor) {
-  TopicSpec spec = changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync");
-  spec.replication_factor = replication_factor;
-  return create_if_missing(admin, spec);
-}
-
 bool add_archived_schema(const RecordView& record) {
   const ByteView key = record.key.view_or_empty();
   if (!key.starts_with(kSchemaKeyPrefix)) {
@@ -43,8 +38,8 @@ bool add_archived_schema(const RecordView& record) {
   return true;
 }
 
-SchemaArchive::SchemaArchive(Backend& log, std::int32_t replication_factor)
-    : log_(log), replication_factor_(replication_factor) {
+SchemaArchive::SchemaArchive(Backend& log, std::string owner, std::int32_t replication_factor)
+    : log_(log), owner_(std::move(owner)), replication_factor_(replication_factor) {
   StoredSchemas::instance().attach(*this);
 }
 
@@ -52,7 +47,7 @@ SchemaArchive::~SchemaArchive() {
   StoredSchemas::instance().detach(*this);
 }
 
-Result<std::set<std::string>> SchemaArchive::load_keys() const {
+Result<std::set<std::string>> SchemaArchive::load_keys(const std::string& topic) const {
   std::set<std::string> keys;
   const auto visit = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
     if (add_archived_schema(record)) {
@@ -60,12 +55,13 @@ Result<std::set<std::string>> SchemaArchive::load_keys() const {
     }
     return true;
   };
-  WEIR_TRY(scan_live_entries(log_, kPlansTopic, visit).status());
+  WEIR_TRY(scan_live_entries(log_, topic, visit).status());
   return keys;
 }
 
 Status SchemaArchive::load() const {
-  return load_keys().status();
+  WEIR_TRY_ASSIGN(const std::string topic, plans_topic_of(log_.admin(), owner_));
+  return load_keys(topic).status();
 }
 
 Status SchemaArchive::record() {
@@ -74,18 +70,18 @@ Status SchemaArchive::record() {
   }
   std::vector<StoredSchemas::Entry> schemas = StoredSchemas::instance().used_after(recorded_);
   const std::size_t count = schemas.size();
+  WEIR_TRY_ASSIGN(const std::string topic, plans_topic_of(log_.admin(), owner_));
   const auto write_missing = [&]() -> Status {
-    WEIR_TRY_ASSIGN(const std::set<std::string> keys, load_keys());
+    WEIR_TRY_ASSIGN(const std::set<std::string> keys, load_keys(topic));
     std::erase_if(schemas, [&](const auto& schema) { return keys.contains(schema_key(schema)); });
     if (schemas.empty()) {
       return {};
     }
-    WEIR_TRY(create_plans_topic(log_.admin(), replication_factor_));
-    return write_schemas(log_, schemas);
+    WEIR_TRY(create_plans_topic(log_.admin(), topic, replication_factor_));
+    return write_schemas(log_, topic, schemas);
   };
   if (Status written = write_missing(); !written.ok()) {
-    return std::move(written).error().with_context(
-        std::string("cannot record a schema in topic ").append(kPlansTopic));
+    return std::move(written).error().with_context("cannot record a schema in topic " + topic);
   }
   recorded_ += count;
   return {};

@@ -53,7 +53,8 @@ class GlobalReplica {
   const SerdeEnvironment serdes_{options_.schema_registry, options_.serde_settings};
   Backend& log_;
   Environment environment_;
-  SchemaArchive schemas_{log_, static_cast<std::int32_t>(options_.replication_factor)};
+  SchemaArchive schemas_{log_, options_.application_id,
+                         static_cast<std::int32_t>(options_.replication_factor)};
   std::unique_ptr<state::CheckpointStore> saved_rows_;
   std::unique_ptr<state::CheckpointStore> saved_offsets_;
   std::unique_ptr<state::CheckpointStore> saved_deletions_;

@@ -63,7 +63,7 @@ Result<StoreLocation> locate_store(Backend& log, FileSystem& files,
   }
   const std::string& id = options.application_id;
   const std::string folder = StateDirectory::path_of(options.state_dir, id);
-  PlanRegistry registry(log);
+  PlanRegistry registry(log, id);
   WEIR_TRY(registry.load());
   WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> in_log, registry.plan(id));
   WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> local, read_plan_file(files, folder));

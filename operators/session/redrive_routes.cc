@@ -51,7 +51,7 @@ Result<bool> RedriveRoutes::is_reader(const std::string& group, const std::strin
 }
 
 bool RedriveRoutes::has_several_readers(const std::string& application, const std::string& source) {
-  PlanRegistry registry(log_);
+  PlanRegistry registry(log_, application);
   if (!registry.load().ok()) {
     return false;
   }

@@ -31,12 +31,12 @@ Result<bool> has_quarantined_sessions(Backend& log, const std::string& changelog
 class SessionChangelog {
  public:
   SessionChangelog(Backend& log, const SessionProcessorOptions& options,
-                   const TopicDescription& input)
+                   const TopicDescription& input, const std::string& plans_owner)
       : log_(log),
         options_(options),
         input_{input, options.group, uncommitted_start(options.auto_offset_reset)},
         name_(changelog_of(options, input.name)),
-        registry_(log, options.replication_factor),
+        registry_(log, plans_owner, options.replication_factor),
         families_(input.partitions) {}
 
   Result<std::int32_t> prepare(std::int32_t given) {
@@ -294,15 +294,17 @@ Status check_no_quarantine(Backend& log, const SessionProcessorOptions& options,
 }  // namespace
 
 Result<std::int32_t> prepare_session_families(Backend& log, const SessionProcessorOptions& options,
-                                              const TopicDescription& input, std::int32_t given) {
+                                              const TopicDescription& input,
+                                              const SessionHost& host) {
   WEIR_TRY(has_store(options) ? Status() : check_no_quarantine(log, options, input.name));
-  return SessionChangelog(log, options, input).prepare(given);
+  return SessionChangelog(log, options, input, plans_owner_of(options, host))
+      .prepare(host.families);
 }
 
 Result<std::int32_t> refit_session_families(Backend& log, const SessionProcessorOptions& options,
                                             const TopicDescription& input,
                                             const FamilyLayout& layout) {
-  return SessionChangelog(log, options, input).refit(layout);
+  return SessionChangelog(log, options, input, options.group).refit(layout);
 }
 
 }  // namespace weir::internal

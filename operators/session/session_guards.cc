@@ -18,6 +18,7 @@ PlacementScope session_scope(const SessionProcessorOptions& options, const Sessi
                              const std::string& topic) {
   PlacementScope scope;
   scope.group = options.group;
+  scope.plans_owner = plans_owner_of(options, host);
   scope.topics = {topic};
   scope.changelogs = {{changelog_of(options, topic), ChangelogKind::kSessions}};
   scope.keys =

@@ -37,6 +37,12 @@ struct SessionHost {
   const Lease* query_lease = nullptr;  // set by the processor; see StoreRegistry::publish()
 };
 
+// As for plans_topic_of(). Lanes use the topic of their application.
+inline const std::string& plans_owner_of(const SessionProcessorOptions& options,
+                                         const SessionHost& host) {
+  return host.application_id.empty() ? options.group : host.application_id;
+}
+
 // Exactly one of the two is set.
 struct SessionHandlers {
   SessionHandler blocking = {};

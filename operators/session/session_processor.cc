@@ -534,7 +534,7 @@ Status SessionProcessorImpl::start() {
     return Error(Errc::kInvalidConfig, "a session processor needs a handler");
   }
   WEIR_TRY_ASSIGN(const std::vector<SessionInput> inputs,
-                  prepare_session_topics(backend_, options(), shared_.host.families));
+                  prepare_session_topics(backend_, options(), shared_.host));
   if (shared_.host.application_id.empty() && has_transactions()) {
     WEIR_TRY_ASSIGN(shared_.host, directory_.open(options()));
   }

@@ -11,6 +11,7 @@ SessionProducer::SessionProducer(Backend& log, Group& group, SessionShared& shar
       group_(group),
       topics_(shared.topics),
       options_(shared.options),
+      plans_owner_(plans_owner_of(shared.options, shared.host)),
       departed_(log, options_) {
   if (has_configured_id()) {
     stable_id_ = options_.transactional_id;
@@ -52,6 +53,7 @@ Status SessionProducer::open(const std::string& transactional_id) {
   WEIR_TRY_ASSIGN(committer_, Committer::open(log_, group_,
                                               {.producer = producer,
                                                .requires_transactions = is_exactly_once(options_),
+                                               .plans_owner = plans_owner_,
                                                .replication_factor = options_.replication_factor}));
   open_id_ = transactional_id;
   handles_.clear();

@@ -55,6 +55,7 @@ class SessionProducer {
   Group& group_;
   SessionTopics& topics_;
   const SessionProcessorOptions& options_;
+  std::string plans_owner_;
   std::string stable_id_;  // empty: the id follows the member id
   std::string open_id_;
   GroupMetadata followed_;  // by the last follow_generation()

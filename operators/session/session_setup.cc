@@ -1,6 +1,7 @@
 #include "operators/session/session_setup.h"
 
 #include "operators/commit/expired_offsets.h"
+#include "operators/commit/plans_topic.h"
 #include "operators/commit/state_topics.h"
 #include "operators/session/checked_group.h"
 #include "operators/session/dead_letter_writer.h"
@@ -73,9 +74,20 @@ Status check_processor_options(const SessionProcessorOptions& given) {
 
 Result<std::vector<SessionInput>> prepare_session_topics(Backend& backend,
                                                          const SessionProcessorOptions& options,
-                                                         std::int32_t families) {
-  std::vector<SessionInput> inputs;
+                                                         const SessionHost& host) {
   std::vector<std::string> changelogs;
+  changelogs.reserve(options.topics.size());
+  for (const std::string& topic : options.topics) {
+    changelogs.push_back(changelog_of(options, topic));
+  }
+  if (host.application_id.empty() && has_store(options)) {
+    WEIR_TRY(choose_plans_topic(backend, {.id = options.group,
+                                          .kind = PlansOwner::Kind::kSessions,
+                                          .groups = {options.group},
+                                          .changelogs = changelogs,
+                                          .replication_factor = options.replication_factor}));
+  }
+  std::vector<SessionInput> inputs;
   for (const std::string& topic : options.topics) {
     WEIR_TRY_ASSIGN(const TopicDescription input, backend.admin().describe_topic(topic));
     if ((options.skips_applied || is_exactly_once(options)) && may_lose_records(input)) {
@@ -86,7 +98,7 @@ Result<std::vector<SessionInput>> prepare_session_topics(Backend& backend,
                       is_exactly_once(options) ? "exactly_once_v2" : "skips_applied", topic));
     }
     WEIR_TRY_ASSIGN(const std::int32_t chosen,
-                    prepare_session_families(backend, options, input, families));
+                    prepare_session_families(backend, options, input, host));
     inputs.push_back({input, chosen});
     // Set explicitly, because a broker's defaults could remove records before they are redriven.
     const TopicConfig keep_all = {
@@ -97,7 +109,6 @@ Result<std::vector<SessionInput>> prepare_session_topics(Backend& backend,
          with_durability(keep_all, options.internal_durability), options.replication_factor}));
     warn_if_keys_are_checked(backend.admin(), dead_letter_topic_of(options, topic));
     WEIR_TRY(prepare_lane_maps(backend, options, topic));
-    changelogs.push_back(changelog_of(options, topic));
   }
   const bool may_count_twice = options.has_state && !options.skips_applied;
   WEIR_TRY(may_count_twice ? check_offsets_exist(backend, options.group, changelogs) : Status());

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "operators/session/session_host.h"
+
 #include <weir/operators/session.h>
 
 #include <cstdint>
@@ -17,10 +19,9 @@ struct SessionInput {
   std::int32_t families = 0;
 };
 // Creates missing dead-letter topics and changelogs, and checks that the state fits the inputs.
-// `families` is as in SessionHost.
 Result<std::vector<SessionInput>> prepare_session_topics(Backend& backend,
                                                          const SessionProcessorOptions& options,
-                                                         std::int32_t families);
+                                                         const SessionHost& host);
 // The part of it that each assignment repeats, because the input may have grown.
 Status prepare_lane_maps(Backend& backend, const SessionProcessorOptions& options,
                          const std::string& input);

@@ -31,14 +31,14 @@ Result<ValueTypes> SessionTypes::load(PlanRegistry& registry) const {
   Result<ValueTypes> types =
       decode_value_types(is_current ? ByteView(note).substr(unknown_id.size()) : ByteView());
   if (!types.ok()) {
-    return std::move(types).error().with_context(
-        fmt::format("key types/{} of topic {} (a tombstone resets it)", changelog_, kPlansTopic));
+    return std::move(types).error().with_context(fmt::format(
+        "key types/{} of topic {} (a tombstone resets it)", changelog_, registry.topic()));
   }
   return types;
 }
 
 Status SessionTypes::store(const ValueTypes& types, PlanRegistry& registry) const {
-  WEIR_TRY(SchemaArchive(log_, options_.replication_factor).record());
+  WEIR_TRY(SchemaArchive(log_, options_.group, options_.replication_factor).record());
   return registry.put_value_types(changelog_, changelog_id_ + encode_value_types(types));
 }
 
@@ -47,7 +47,7 @@ Status SessionTypes::open() {
   kept_ = std::move(accepted.kept);
   WEIR_TRY_ASSIGN(const TopicDescription changelog, log_.admin().describe_topic(changelog_));
   changelog_id_ = changelog.id.to_string();
-  PlanRegistry registry(log_, options_.replication_factor);
+  PlanRegistry registry(log_, options_.group, options_.replication_factor);
   WEIR_TRY_ASSIGN(ValueTypes types, load(registry));
   for (const std::shared_ptr<const StateUpgrade>& upgrade : options_.upgrades) {
     WEIR_TRY_ASSIGN(const bool converts, is_due(*upgrade, types));
@@ -192,7 +192,7 @@ Status SessionTypes::record() {
     return {};
   }
   const std::span<const Use> all = uses();
-  PlanRegistry registry(log_, options_.replication_factor);
+  PlanRegistry registry(log_, options_.group, options_.replication_factor);
   WEIR_TRY_ASSIGN(ValueTypes types, load(registry));  // other processors add to them
   for (std::size_t i = recorded_; i < all.size(); ++i) {
     WEIR_TRY(admit(all[i], all.first(i), types).status());

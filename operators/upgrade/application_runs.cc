@@ -1,7 +1,8 @@
 #include "operators/commit/log_scan.h"
-#include "operators/commit/schema_archive.h"
+#include "operators/commit/plans_topic.h"
 
 #include <weir/operators/internal/application_runs.h>
+#include <weir/operators/internal/plan_topics.h>
 
 #include <fmt/format.h>
 
@@ -64,11 +65,8 @@ std::optional<RunFailure> parse_run_failure(const std::string& value) {
                     value.substr(line_end + 1)};
 }
 
-}  // namespace
-
-Result<std::map<std::string, ApplicationRuns>> read_application_runs(Backend& log) {
-  std::map<std::string, ApplicationRuns> all;
-  const auto visit = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+RecordVisitor collect_runs(std::map<std::string, ApplicationRuns>& all) {
+  return [&all](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
     const std::string key(record.key.view_or_empty());
     const std::string name = key.substr(key.find('/') + 1);
     const std::size_t slash = name.find('/');
@@ -81,8 +79,22 @@ Result<std::map<std::string, ApplicationRuns>> read_application_runs(Backend& lo
     }
     return true;
   };
-  WEIR_TRY(scan_live_entries(log, kPlansTopic, visit).status());
+}
+
+}  // namespace
+
+Result<std::map<std::string, ApplicationRuns>> read_application_runs(Backend& log) {
+  std::map<std::string, ApplicationRuns> all;
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, list_plans_topics(log.admin()));
+  WEIR_TRY(scan_all_plans(log, topics, PlansScan::kLiveEntries, collect_runs(all)));
   return all;
+}
+
+Result<ApplicationRuns> read_runs_of(Backend& log, const std::string& application_id) {
+  std::map<std::string, ApplicationRuns> all;
+  WEIR_TRY_ASSIGN(const std::string topic, plans_topic_of(log.admin(), application_id));
+  WEIR_TRY(scan_live_entries(log, topic, collect_runs(all)).status());
+  return std::move(all[application_id]);
 }
 
 Status write_application_runs(Backend& log, const std::string& application_id,
@@ -104,10 +116,11 @@ Status write_application_runs(Backend& log, const std::string& application_id,
   if (records.empty()) {
     return {};
   }
+  WEIR_TRY_ASSIGN(const std::string name, plans_topic_of(log.admin(), application_id));
   SinkOptions options;
   options.block_max = options.delivery_timeout = kRunDeliveryMax;
   WEIR_TRY_ASSIGN(const auto sink, log.make_sink(options));
-  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(kPlansTopic));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(name));
   WEIR_TRY(sink->send(topic.handle, PartitionId(0), records));
   return sink->flush().status();
 }

@@ -1,6 +1,6 @@
 #include "operators/upgrade/migration_lock.h"
 
-#include "operators/upgrade/plan_registry.h"
+#include "operators/commit/plans_topic.h"
 
 #include <weir/runtime/thread_annotations.h>
 
@@ -23,12 +23,13 @@ Result<std::unique_ptr<MigrationLock>> MigrationLock::acquire(Backend& log,
   options.assignors = {"cooperative-sticky"};
   options.max_poll_interval = std::chrono::hours(24);  // the holder does not poll
   WEIR_TRY_ASSIGN(lock->group_, log.make_group_member(application_id + ".migration", options));
+  WEIR_TRY_ASSIGN(const std::string topic, plans_topic_of(log.admin(), application_id));
+  WEIR_TRY(lock->group_->join({topic}, {}, *lock));
   WEIR_TRY(lock->await_partition(application_id));
   return lock;
 }
 
 Status MigrationLock::await_partition(const std::string& application_id) {
-  WEIR_TRY(group_->join({kPlansTopic}, {}, *this));
   const MonotonicTime deadline = system_clock().monotonic() + std::chrono::minutes(5);
   Mutex mutex;
   CondVar pause;

@@ -76,14 +76,15 @@ Status PlacementGuard::start() {
   WEIR_TRY_ASSIGN(const auto changelog, describe_if_exists(admin, scope_.changelogs.front().topic));
   note_prefix_ = fmt::format("{} {} {} ", fmt::join(scope_.topics, ","), partitions(),
                              (changelog ? changelog->id : Uuid()).to_string());
-  const TopicPartition notes{kPlansTopic, PartitionId(0)};
+  WEIR_TRY_ASSIGN(const std::string plans_topic, plans_topic_of(admin, scope_.plans_owner));
+  const TopicPartition notes{plans_topic, PartitionId(0)};
   positions_[notes] = Offset(0);
-  WEIR_TRY_ASSIGN(const auto plans, describe_if_exists(admin, kPlansTopic));
+  WEIR_TRY_ASSIGN(const auto plans, describe_if_exists(admin, plans_topic));
   if (plans) {
     WEIR_TRY_ASSIGN(const PartitionOffsets offsets, admin.offsets(notes));
     positions_[notes] = offsets.last_stable;
   }
-  PlanRegistry registry(log_);
+  PlanRegistry registry(log_, scope_.plans_owner);
   WEIR_TRY(registry.load());
   const std::string note = registry.placement(scope_.group, scope_.topics.front());
   const bool has_note = note.starts_with(note_prefix_);
@@ -130,7 +131,7 @@ Status PlacementGuard::start_without_state() {
 }
 
 Status PlacementGuard::set_placement(Placement placement) {
-  PlanRegistry registry(log_, scope_.replication_factor);
+  PlanRegistry registry(log_, scope_.plans_owner, scope_.replication_factor);
   WEIR_TRY(registry.load());
   const std::string& topic = scope_.topics.front();
   const Placement noted = parse_note(registry.placement(scope_.group, topic));

@@ -75,6 +75,7 @@ PlacementScope scope_of(const Plan& plan, const SourceGroup& group, const AppOpt
   const AcceptedChanges accepted = AcceptedChanges::parse(options.accepted_changes).value();
   PlacementScope scope;
   scope.group = options.application_id;
+  scope.plans_owner = options.application_id;
   scope.keys = PlacementScope::Keys::kOfProcessor;
   scope.auto_offset_reset = options.auto_offset_reset;
   scope.replication_factor = static_cast<std::int32_t>(options.replication_factor);

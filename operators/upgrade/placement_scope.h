@@ -26,6 +26,7 @@ struct PlacementScope {
   };
 
   std::string group;
+  std::string plans_owner;          // as for plans_topic_of()
   std::vector<std::string> topics;  // written by others; at least one
   std::vector<Changelog> changelogs;
   Keys keys = Keys::kOfRecords;

@@ -2,6 +2,8 @@
 
 #include "operators/commit/log_scan.h"
 
+#include <weir/operators/internal/plan_topics.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -19,27 +21,42 @@ std::string placement_key(const std::string& group, const std::string& topic) {
   return fmt::format("placement/{}/{}", group, topic);
 }
 
+Status PlanRegistry::find_topic() {
+  WEIR_TRY_ASSIGN(std::string found, plans_topic_of(log_.admin(), owner_));
+  if (std::exchange(has_found_topic_, true) && found != topic_) {
+    return Error(Errc::kLocked,
+                 fmt::format("the plan of {} was in topic {}, but is now expected in {}; give all "
+                             "instances the same permissions on both, and start this one again",
+                             owner_, topic_, found));
+  }
+  topic_ = std::move(found);
+  return {};
+}
+
 Status PlanRegistry::load() {
   entries_.clear();
-  return scan_live_entries(
-             log_, kPlansTopic,
-             [this](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
-               if (add_archived_schema(record)) {
-                 return true;
-               }
-               entries_.emplace(record.key.view(), record.value.view());
-               // Another application's unreadable plan is not an error here.
-               if (const Result<RecordedPlan> other = decode_recorded_plan(record.value.view());
-                   other.ok()) {
-                 observe(*other);
-               }
-               return true;
-             })
-      .status();
+  const auto visit = [this](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+    if (add_archived_schema(record)) {
+      return true;
+    }
+    entries_.emplace(record.key.view(), record.value.view());
+    // Another application's unreadable plan is not an error here.
+    if (const Result<RecordedPlan> other = decode_recorded_plan(record.value.view()); other.ok()) {
+      observe(*other);
+    }
+    return true;
+  };
+  if (owner_.empty()) {
+    WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, list_plans_topics(log_.admin()));
+    return scan_all_plans(log_, topics, PlansScan::kLiveEntries, visit);
+  }
+  WEIR_TRY(find_topic());
+  return scan_live_entries(log_, topic_, visit).status();
 }
 
 Status PlanRegistry::create_topic() {
-  return create_plans_topic(log_.admin(), replication_factor_);
+  WEIR_TRY(find_topic());
+  return create_plans_topic(log_.admin(), topic_, replication_factor_);
 }
 
 Status PlanRegistry::put(const std::string& key, const std::optional<std::string>& value) {
@@ -49,7 +66,7 @@ Status PlanRegistry::put(const std::string& key, const std::optional<std::string
   }
   WEIR_TRY(create_topic());
   WEIR_TRY_ASSIGN(const auto sink, log_.make_sink({}));
-  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(kPlansTopic));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(topic_));
   const RecordRef record{.key = ByteView(key),
                          .value = value ? NullableBytes(*value) : NullableBytes(),
                          .headers = {}};
@@ -80,9 +97,11 @@ Result<std::optional<RecordedPlan>> PlanRegistry::plan(const std::string& applic
   }
   Result<RecordedPlan> decoded = decode_recorded_plan(found->second);
   if (!decoded.ok()) {
+    // A registry of all owners does not remember where an entry came from.
+    const Result<std::string> topic = plans_topic_of(log_.admin(), application_id);
     return std::move(decoded).error().with_context(fmt::format(
         "key {} of topic {} (without this topic, the copy in the state directory is used)",
-        found->first, kPlansTopic));
+        found->first, topic.ok() ? *topic : topic_));
   }
   return std::optional(std::move(decoded).value());
 }

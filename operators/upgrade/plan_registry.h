@@ -9,11 +9,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
 
-// The key of a placement note in kPlansTopic.
+// The key of a placement note in a plans topic.
 std::string placement_key(const std::string& group, const std::string& topic);
 
 // The compacted topic that describes the state in a log, so that the description outlives a state
@@ -22,12 +23,16 @@ std::string placement_key(const std::string& group, const std::string& topic);
 // Threading: confined to one thread at a time.
 class PlanRegistry {
  public:
-  explicit PlanRegistry(Backend& log, std::int32_t replication_factor = -1)
-      : log_(log), replication_factor_(replication_factor) {}
+  // Reads the entries of all owners, and writes to kPlansTopic.
+  explicit PlanRegistry(Backend& log) : log_(log) {}
+  // Reads and writes plans_topic_of(owner). If that changes, later calls fail with kLocked.
+  PlanRegistry(Backend& log, std::string owner, std::int32_t replication_factor = -1)
+      : log_(log), owner_(std::move(owner)), replication_factor_(replication_factor) {}
 
   // Reads the topic, and adds its schemas to StoredSchemas. Call it before anything else.
   Status load();
   Status create_topic();
+  const std::string& topic() const { return topic_; }
 
   std::vector<std::string> application_ids() const;
   // Errors: kCorrupt, kUnsupported.
@@ -74,11 +79,15 @@ class PlanRegistry {
   Status put_value_types(const std::string& changelog, const std::string& note);
 
  private:
+  Status find_topic();
   Status put(const std::string& key, const std::optional<std::string>& value);
   void observe(const RecordedPlan::SourceTopic& topic);
 
   Backend& log_;
-  std::int32_t replication_factor_;
+  std::string owner_;
+  std::int32_t replication_factor_ = -1;
+  std::string topic_ = kPlansTopic;
+  bool has_found_topic_ = false;
   std::map<std::string, std::string> entries_;
   std::map<std::string, std::int32_t> partitions_min_;  // by input key
 };

@@ -19,8 +19,10 @@ class StateMigrator {
       : log_(log),
         directory_(directory),
         options_(options),
-        registry_(log, static_cast<std::int32_t>(options.replication_factor)),
-        schemas_(log, static_cast<std::int32_t>(options.replication_factor)) {}
+        registry_(log, options.application_id,
+                  static_cast<std::int32_t>(options.replication_factor)),
+        schemas_(log, options.application_id,
+                 static_cast<std::int32_t>(options.replication_factor)) {}
 
   // Reads the plan from the log, or else from the state directory. The first call aborts
   // the transactions that the previous run left open, unless another instance runs.

@@ -86,7 +86,8 @@ Result<std::string> StoredSchemas::find(std::string_view id) {
     return std::move(failure).error().with_context(fmt::format("cannot load schema {}", id));
   }
   return Error(Errc::kCorrupt,
-               fmt::format("schema {} is not in the topic __weir_plans, or that holds more than {} "
+               fmt::format("schema {} is not in the topic __weir_plans or "
+                           "<application.id>-weir-plans, or that holds more than {} "
                            "schemas; restore the topic from the log that this state belongs to",
                            id, kStoredSchemasMax));
 }

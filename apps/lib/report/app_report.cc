@@ -6,6 +6,7 @@
 #include "apps/lib/report/json_values.h"
 
 #include <weir/log/lag.h>
+#include <weir/operators/internal/plan_topics.h>
 
 #include <algorithm>
 #include <numeric>
@@ -35,9 +36,9 @@ Result<AppCondition> read_condition(const LogAccess& log, const ApplicationPlan&
   AppCondition condition{.state = "UNKNOWN"};
   WEIR_TRY_ASSIGN(condition.holder, find_holder(log, plan));
   const auto read = [&]() -> Result<ApplicationStatus> {
-    WEIR_TRY_ASSIGN(auto runs, internal::read_application_runs(*log.backend));
+    WEIR_TRY_ASSIGN(auto runs, internal::read_runs_of(*log.backend, plan.application_id));
     return read_application_status(application_sources(log), plan.application_id,
-                                   {.plan = plan, .runs = std::move(runs[plan.application_id])});
+                                   {.plan = plan, .runs = std::move(runs)});
   };
   const Result<ApplicationStatus> status = read();
   if (!status.ok() && is_retriable(status.error().code())) {

@@ -3,6 +3,7 @@
 #include "apps/lib/report/bounded_backend.h"
 #include "apps/lib/report/session_groups.h"
 
+#include <weir/operators/internal/plan_topics.h>
 #include <weir/operators/session_status.h>
 #include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/internal/lock_probe.h>
@@ -18,13 +19,16 @@ namespace {
 constexpr Duration kPlansTimeMax = std::chrono::seconds(10);
 constexpr std::size_t kSnapshotBytesMax = 32U << 20U;
 
-// Changes with each record of the topic of plans. It also changes every minute, because a recreated
-// topic can have the same offsets.
+// Changes with each record of the topics of plans. It also changes every minute, because a
+// recreated topic can have the same offsets.
 Result<std::string> version_of_plans(Admin& admin) {
-  WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic("__weir_plans"));
-  WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets({topic.name, PartitionId(0)}));
-  return fmt::format("{} {}", at.last_stable.value(),
-                     system_clock().monotonic() / std::chrono::minutes(1));
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, internal::list_plans_topics(admin));
+  std::string version = std::to_string(system_clock().monotonic() / std::chrono::minutes(1));
+  for (const TopicDescription& topic : topics) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets({topic.name, PartitionId(0)}));
+    version += fmt::format(" {} {}", topic.name, at.last_stable.value());
+  }
+  return version;
 }
 
 Status add_recorded_plans(const ApplicationSources& sources, ApplicationCatalog& catalog) {

@@ -5,6 +5,7 @@
 #include "apps/lib/report/bounded_backend.h"
 #include "apps/lib/report/recorded_snapshot.h"
 
+#include <weir/operators/internal/plan_topics.h>
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/http_endpoint.h>
@@ -125,8 +126,7 @@ Result<bool> is_still_ahead(Admin& admin, const ApplicationPlan& plan,
 Result<internal::ApplicationRuns> current_runs(const ApplicationSources& sources,
                                                const std::string& id) {
   BoundedBackend log(*sources.log, kRunsTimeMax, [] { return false; });
-  WEIR_TRY_ASSIGN(auto all, internal::read_application_runs(log));
-  return std::move(all[id]);
+  return internal::read_runs_of(log, id);
 }
 
 void find_lost_run(const internal::ApplicationRuns& runs, const LocalRun& local,

@@ -3,6 +3,8 @@
 #include "apps/lib/report/bounded_backend.h"
 #include "apps/lib/report/scan_environment.h"
 
+#include <weir/operators/internal/plan_topics.h>
+
 namespace weir::report {
 namespace {
 
@@ -16,11 +18,13 @@ std::unique_ptr<log::LogSurvey> survey_if_remote(const LogAccess& access) {
 }
 
 Result<internal::OutputTypes> read_available_types(const ScanEnvironment& environment) {
-  WEIR_TRY_ASSIGN(const TopicDescription plans,
-                  environment.log.admin().describe_topic("__weir_plans"));
-  WEIR_TRY(environment.check_online(plans));
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics,
+                  internal::list_plans_topics(environment.log.admin()));
+  for (const TopicDescription& plans : topics) {
+    WEIR_TRY(environment.check_online(plans));
+  }
   BoundedBackend log(environment.log, kOutputTypesTimeMax, {});
-  return internal::read_output_types(log);
+  return internal::read_output_types_in(log, topics);
 }
 
 internal::OutputType type_or_empty(const internal::OutputTypes& types, const std::string& topic) {

@@ -57,7 +57,7 @@ Result<std::string> Delivery::choose_types() {
                     "otherwise export to a new destination",
                     options_.topic, destination_.name(), begun,
                     current.empty() ? "which are no longer found. Start the application, and check "
-                                      "that this user may read __weir_plans"
+                                      "that this user may read its plans topic"
                                     : "but they are now (" + current + "). Undo that change"));
   }
   batch_.use_types(std::move(types));
