@@ -1,0 +1,78 @@
+"""Where an application keeps its plan on a server with ACLs."""
+import pathlib
+import subprocess
+
+from locked_down_cases import GROUP, LITERAL, PREFIXED, TOPIC, TRANSACTIONAL_ID, LockedDownCase
+
+
+class OnAServer(LockedDownCase):
+    def setUp(self):
+        super().setUp()
+        for user in ("team", "other"):
+            self.weir("user", "add", user, "--file", "users", stdin=b"password\n")
+        pathlib.Path("server.properties").write_text(
+            "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0\nweir.sasl.users.file=users\n"
+            "authorizer.class.name=StandardAuthorizer\nsuper.users=User:ANONYMOUS\n"
+            "group.initial.rebalance.delay.ms=0\n", "utf-8")
+        server = self.enterContext(subprocess.Popen(
+            self.command("weir", "serve", "--data", self.data, "--config", "server.properties"),
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+        self.addCleanup(server.kill)
+        self.bootstrap, self.secure = (server.stdout.readline().split()[-1].decode() for _ in range(2))
+
+    def login(self, user):
+        pathlib.Path(user).write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
+                                      f"sasl.username={user}\nsasl.password=password\n", "utf-8")
+        return "--bootstrap-server", self.secure, "--command-config", user
+
+
+class NewApplications(OnAServer):
+    def test_a_pipeline_needs_only_its_own_names(self):
+        self.check_pipeline()
+
+    def test_lanes_and_their_redrives_need_only_the_names_of_their_application(self):
+        self.check_lanes()
+
+    def test_a_session_processor_needs_only_its_own_names(self):
+        self.check_session_processor()
+
+    def test_the_permission_to_describe_the_shared_topic_is_not_enough_to_use_it(self):
+        team = self.prepare((TOPIC, "*", LITERAL, "Describe"))
+        self.run_program("count_words", *self.admin, "--topic", f"lines={self.input}", "--until-end")  # another application
+        self.count(team, b"tea\n")
+        self.assertEqual(self.plans_in(self.own_topic), {"plan/" + self.app})
+
+    def test_a_topic_that_was_created_in_advance_is_used(self):
+        self.prepare()
+        self.weir(*self.admin, "topic", "create", self.own_topic)
+        self.count(self.admin, b"tea\n")
+        self.assertEqual(self.plans_in(self.own_topic), {"plan/" + self.app})
+        self.assertIn(b"cleanup.policy=compact", self.weir(*self.admin, "topic", "describe", self.own_topic))
+
+
+class WithdrawnPermissions(OnAServer):
+    def test_a_plan_stays_in_the_shared_topic_until_it_is_copied(self):
+        team = self.prepare()
+        self.count(self.admin, b"tea\n")
+        self.weir(*self.admin, "topic", "create", self.own_topic, "--config", "cleanup.policy=compact")
+        self.count(self.admin, b"tea\n")
+        self.count(team, b"tea\n", state="elsewhere", code=1)
+        self.assertRegex(self.stderr, "has run before .* __weir_plans, which it may not read")
+        self.assertEqual(self.rows(self.admin, "consume", self.own_topic), [])
+        self.weir(*self.admin, "mirror", "__weir_plans", "--to-topic", self.own_topic)
+        self.count(team, b"", state="elsewhere")
+        self.assertEqual(self.counts(self.admin), {"tea": 3})
+
+    def test_acls_for_single_topics_suffice_unless_they_hide_the_plan(self):
+        topics = (self.input, self.output, "__weir_plans", self.app + "-counts-changelog",
+                  self.app + "-counts-repartition")
+        self.allow("other", [*((TOPIC, name, LITERAL, "All") for name in topics), (GROUP, self.app, PREFIXED, "All"),
+                             (TRANSACTIONAL_ID, self.app, PREFIXED, "All")])
+        self.prepare()
+        for _ in range(2):
+            self.count(self.login("other"), b"tea\n")
+        self.weir(*self.admin, "mirror", "__weir_plans", "--to-topic", self.own_topic)
+        self.weir(*self.admin, "topic", "delete", "__weir_plans")
+        self.count(self.login("other"), b"tea\n", state="elsewhere", code=1)
+        self.assertIn("allow it to use topic " + self.own_topic, self.stderr)
+        self.assertEqual(self.counts(self.admin), {"tea": 2})
