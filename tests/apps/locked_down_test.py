@@ -38,7 +38,8 @@ class NewApplications(OnAServer):
 
     def test_the_permission_to_describe_the_shared_topic_is_not_enough_to_use_it(self):
         team = self.prepare((TOPIC, "*", LITERAL, "Describe"))
-        self.run_program("count_words", *self.admin, "--topic", f"lines={self.input}", "--until-end")  # another application
+        # Another application writes to the shared topic.
+        self.run_program("count_words", *self.admin, "--topic", f"lines={self.input}", "--until-end")
         self.count(team, b"tea\n")
         self.assertEqual(self.plans_in(self.own_topic), {"plan/" + self.app})
 
@@ -48,6 +49,15 @@ class NewApplications(OnAServer):
         self.count(self.admin, b"tea\n")
         self.assertEqual(self.plans_in(self.own_topic), {"plan/" + self.app})
         self.assertIn(b"cleanup.policy=compact", self.weir(*self.admin, "topic", "describe", self.own_topic))
+
+
+class Tokens(OnAServer):
+    def test_the_tool_reports_a_failed_command_without_its_output(self):
+        pathlib.Path("client").write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
+                                          "weir.oauth.token.command=echo hunter2; exit 7\n", "utf-8")
+        self.assert_fails(1, "weir.oauth.token.command", "exit code 7", arguments=(
+            "--bootstrap-server", self.secure, "--command-config", "client", "-v", "topic", "list"))
+        self.assertNotIn("hunter2", self.stderr)
 
 
 class WithdrawnPermissions(OnAServer):
