@@ -64,7 +64,7 @@ Status LanesOrder::commit_start(std::int32_t families) {
 void LanesOrder::committed() {
   if (mode_ != LaneStamps::Mode::kRemove) {
     has_committed_ = true;
-    core_.order().committed();
+    core_.order().notify();
   }
 }
 
