@@ -208,14 +208,8 @@ std::map<TopicPartition, Offset> AppCore::committed_offsets() {
   return commits_.all();
 }
 
-// A repartition topic with several readers is purged up to the slowest, wherever that runs.
 bool AppCore::needs_peer_commits() const {
-  return now() < needs_commits_until_.load() || end_of_input_.is_draining() ||
-         std::ranges::any_of(
-             readers_,
-             [this](const auto& topic) {
-               return is_repartition(topic.first) && topic.second.size() > 1;
-             });
+  return now() < needs_commits_until_.load() || end_of_input_.is_draining();
 }
 
 Result<GroupView> AppCore::describe_tasks(const std::string& group) {
@@ -348,7 +342,7 @@ void AppCore::request_rebalance() {
 }
 
 void AppCore::supervise() {
-  if (peers_.is_order_outdated()) {
+  if (peers_.is_outdated()) {
     request_rebalance();
   }
   const Supervisor::Duty duty = [this] {
@@ -665,7 +659,7 @@ void AppCore::follow_peers() {
 
 Status AppCore::rebalance() {
   WEIR_TRY(stores_.retire_all());
-  WEIR_TRY_ASSIGN(const RepartitionOrder order, peers_.agree_on_order());
+  WEIR_TRY_ASSIGN(const RepartitionOrder order, peers_.agree());
   WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare(order));
   {
     const MutexLock lock(mutex_);

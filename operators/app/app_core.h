@@ -152,8 +152,8 @@ class AppCore {
   void publish_commit(const std::vector<std::pair<TopicPartition, Offset>>& offsets,
                       std::size_t slot = 0);
   KnownCommits& commits() { return commits_; }
-  // What tasks and lanes that read a partition have all committed. The commits of other instances
-  // are read only for a while after each call, so the first result can be outdated.
+  // What tasks and lanes that read a partition have all committed. In a large group, the commits of
+  // other instances are read often only for a while after each call.
   std::map<TopicPartition, Offset> committed_offsets();
   bool needs_peer_commits() const;
 

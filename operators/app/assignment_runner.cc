@@ -41,8 +41,8 @@ void share_frontiers_among(const GroupView& view, BoardState& state) {
 }  // namespace
 
 void AssignmentRunner::step(Duration /*timeout*/) {
-  if (is_stopped_ || core_.tasks_stop()) {
-    is_stopped_ = true;
+  is_stopped_ = is_stopped_ || core_.tasks_stop();
+  if (is_stopped_) {
     return;
   }
   const Duration timeout = core_.options().manual_stepping ? Duration::zero() : kAssignmentPoll;
@@ -70,6 +70,7 @@ Status AssignmentRunner::run(Duration timeout) {
   if (is_leaving_) {
     core_.continue_hand_over();
   }
+  recall_silent_members();
   return {};
 }
 
@@ -157,10 +158,10 @@ void AssignmentRunner::decide() {
     undecided_since_ =
         *is_decided ? std::nullopt : std::optional(undecided_since_.value_or(core_.now()));
   }
-  warn_of_silent_members();
 }
 
-void AssignmentRunner::warn_of_silent_members() {
+// A new reader makes the others repeat their reports.
+void AssignmentRunner::recall_silent_members() {
   const MonotonicTime now = core_.now();
   if (now < next_warning_ || now - undecided_since_.value_or(now) < kAssignmentWarningInterval) {
     return;
@@ -173,6 +174,7 @@ void AssignmentRunner::warn_of_silent_members() {
         "no task can move until these members have reported their tasks or left the group; see "
         "their logs application={} members={}",
         core_.options().application_id, fmt::join(silent, ","));
+    close();
   }
 }
 
@@ -200,11 +202,18 @@ void AssignmentRunner::handle(Error error) {
   failing_since_ = since;
   undecided_since_ = undecided_since_.value_or(now);
   retry_at_ = now + kAssignmentRetry;
-  if (is_fatal(error.code()) || now - since >= std::chrono::milliseconds(options.task_timeout_ms)) {
-    core_.fail(std::move(error).with_context(fmt::format(
-        "divide the tasks among the instances through topic {}, which they must be able to "
-        "create, read and write",
-        assignment_topic_name(options.application_id))));
+  if (error.code() == Errc::kUnauthorized) {
+    WEIR_WARN(
+        "topic {} may not be used, so tasks move between instances without their state; allow "
+        "Create, Describe, DescribeConfigs, Read and Write on it, and restart application={} "
+        "error=\"{}\"",
+        assignment_topic_name(options.application_id), options.application_id, error.to_string());
+    retry_at_ = MonotonicTime::max();
+    core_.peers().renounce_claims();
+  } else if (is_fatal(error.code()) ||
+             now - since >= std::chrono::milliseconds(options.task_timeout_ms)) {
+    core_.fail(std::move(error).with_context("divide the tasks among the instances through topic " +
+                                             assignment_topic_name(options.application_id)));
   } else if (now >= next_warning_) {
     next_warning_ = now + kAssignmentWarningInterval;
     WEIR_WARN("cannot use the assignment topic; retrying application={} error=\"{}\"",

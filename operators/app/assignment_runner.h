@@ -11,7 +11,8 @@ namespace weir::internal {
 
 // Drives the AssignmentBoard: passes its messages through the assignment topic, describes the group
 // for it, and tells the application when a hand-over has ended. It does nothing until the instance
-// has a rival. An error that a retry cannot fix stops the application.
+// has a rival. Without the permission to use the topic, the instance returns to
+// the assignment of the group. Any other error that a retry cannot fix stops the application.
 //
 // Threading: confined to one thread, except wake().
 class AssignmentRunner final : public Runner {
@@ -33,7 +34,7 @@ class AssignmentRunner final : public Runner {
   Status read(Duration timeout);
   Status refresh_view();
   void decide();
-  void warn_of_silent_members();
+  void recall_silent_members();
   Status write();
   void handle(Error error);
 

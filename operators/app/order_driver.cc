@@ -144,6 +144,11 @@ Status OrderDriver::check() {
   }
   for (auto& [index, part] : parts_) {
     count_output(part);
+    if (core_.peers().has_rivals() && std::ranges::any_of(part.tasks, wants_frontier)) {
+      part.listens_since = part.listens_since.value_or(core_.now());
+    } else {
+      part.listens_since.reset();
+    }
   }
   const Need needed = need();
   const MonotonicTime began = core_.now();
@@ -259,8 +264,8 @@ void OrderDriver::follow_growth(Part& part) {
   }
 }
 
-// Returns false if a round could not help any task.
-Result<bool> OrderDriver::begin_round(Part& part) {
+// Does nothing if a round could not help any task.
+Status OrderDriver::begin_round(Part& part) {
   Timestamp seen = kNoTimestamp;
   if (part.plan.releases) {
     WEIR_TRY_ASSIGN(const std::vector<OrderBoard::Times> times, board_.read_times());
@@ -276,30 +281,26 @@ Result<bool> OrderDriver::begin_round(Part& part) {
   }
   // The threads close their windows at different moments, and their results must be sorted together.
   if (!helps || core_.end_of_input().is_closing()) {
-    return false;
+    return {};
   }
   WEIR_TRY(notice_growth(part));
   follow_growth(part);
   part.check.begin(stamp_after(seen));
   part.target_time = seen;
-  return true;
+  return {};
 }
 
-// If so, the outcome of the part is the latest of theirs.
-bool OrderDriver::leaves_round_to_others(Part& part, std::span<Task* const> tasks) {
-  if (!core_.peers().has_rivals() || core_.end_of_input().is_closing()) {
-    return false;
-  }
+// Sets the turn of the part. Returns the frontier of another thread's pass, if there is a new one.
+Stamp OrderDriver::listen(Part& part, std::span<Task* const> tasks) {
   const MonotonicTime now = core_.now();
   const auto [latest, turn] = core_.board().with([&](const AssignmentBoard::State& state) {
-    return std::pair(state.frontiers.latest(part.index, now),
+    return std::pair(state.frontiers.latest(part.index),
                      state.frontiers.turn_of(thread_, part.index));
   });
-  if (!latest.has_value()) {
-    part.awaited.reset();
-    return false;
+  if (!latest.has_value() || !part.listens_since.has_value()) {
+    return kUnstamped;
   }
-  if (!part.awaited.has_value() || part.awaited->first <= latest->target_time) {
+  if (!part.awaited.has_value() || part.awaited->first <= latest->report.target_time) {
     Timestamp seen = kNoTimestamp;
     for (Task* task : tasks) {
       seen = std::max(seen, task->order()->seen());
@@ -307,12 +308,9 @@ bool OrderDriver::leaves_round_to_others(Part& part, std::span<Task* const> task
     part.awaited = {seen, now};
   }
   part.turn = std::min(turn, part.awaited->second + kUncoveredWaitMax);
-  if (now >= part.turn) {
-    part.awaited.reset();
-    return false;
-  }
-  part.outcome = {.frontier = latest->frontier, .wait = latest->wait};
-  return true;
+  part.outcome.wait = latest->report.wait;
+  return latest->at > std::exchange(*part.listens_since, now) ? latest->report.frontier
+                                                              : kUnstamped;
 }
 
 Status OrderDriver::pass(Part& part) {
@@ -337,16 +335,20 @@ Result<bool> OrderDriver::raise_frontiers(Part& part) {
   if (tasks.empty()) {
     return false;
   }
-  if (!part.check.is_running() && !leaves_round_to_others(part, tasks)) {
-    WEIR_TRY_ASSIGN(const bool has_begun, begin_round(part));
-    if (!has_begun) {
-      return false;
+  Stamp frontier = kUnstamped;
+  if (!part.check.is_running()) {
+    if (core_.peers().has_rivals() && !core_.end_of_input().is_closing()) {
+      frontier = listen(part, tasks);
+    }
+    if (core_.now() >= part.turn) {
+      part.awaited.reset();
+      WEIR_TRY(begin_round(part));
     }
   }
   if (part.check.is_running()) {
     WEIR_TRY(pass(part));
+    frontier = std::max(frontier, part.outcome.frontier);
   }
-  const Stamp frontier = part.outcome.frontier;
   std::erase_if(tasks, [&](Task* task) { return task->order()->frontier() >= frontier; });
   WEIR_TRY_ASSIGN(std::vector<std::vector<Offset>> ends, read_ends(tasks));
   for (std::size_t i = 0; i < tasks.size(); ++i) {

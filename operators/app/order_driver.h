@@ -57,11 +57,13 @@ class OrderDriver {
     std::vector<Task*> tasks;
     std::uint64_t growth_version = 0;  // at which `check` got its partitions
     FrontierCheck check;
-    FrontierCheck::Outcome outcome;        // of its last pass, or of another thread's
+    FrontierCheck::Outcome outcome;        // of its last pass
     Timestamp target_time = kNoTimestamp;  // of its last round
     // While it leaves the rounds to others: the time that they must cover, and since when.
     std::optional<std::pair<Timestamp, MonotonicTime>> awaited;
     MonotonicTime turn{};
+    // Like its own, a pass of another thread counts only for the records that are held by then.
+    std::optional<MonotonicTime> listens_since;
     OutputBacklog backlog;
     ReaderWatch readers;
     // Ends when everything that was upstream at its start has been committed.
@@ -82,9 +84,9 @@ class OrderDriver {
   void set_waiting(bool is_waiting);
   Status notice_growth(const Part& part);
   void follow_growth(Part& part);
-  bool leaves_round_to_others(Part& part, std::span<Task* const> tasks);
+  Stamp listen(Part& part, std::span<Task* const> tasks);
   Status pass(Part& part);
-  Result<bool> begin_round(Part& part);
+  Status begin_round(Part& part);
   Result<bool> raise_frontiers(Part& part);
   Status probe_idle(Part& part);
   Status check_parts(MonotonicTime began);

@@ -215,9 +215,15 @@ void PeerWatcher::check_leads(const GroupView& view) {
 Status PeerWatcher::publish_offsets(const std::string& group, const GroupView& view,
                                     std::size_t slot) {
   // Lanes publish only their own commits, and may take over a partition that has nothing left.
-  if ((view.is_local() && slot == 0) || (!view.is_local() && !core_.needs_peer_commits())) {
+  if (view.is_local() && slot == 0) {
     return {};
   }
+  // The offsets grow with the group, so that an instance reads the same amount at any size.
+  MonotonicTime& due = next_offsets_[slot];
+  if (!view.is_local() && core_.now() < due && !core_.needs_peer_commits()) {
+    return {};
+  }
+  due = core_.now() + (kPeerRefreshInterval * (std::ssize(view.members) - 1));
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets,
                   core_.backend().admin().group_offsets(group));
   if (core_.commits().advance(offsets, slot)) {

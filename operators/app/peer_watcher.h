@@ -50,6 +50,7 @@ class PeerWatcher final : public Runner {
   std::map<StorePool::Id, MonotonicTime> moved_at_;
   std::optional<std::map<TaskId, LocalState>> states_;  // as last reported
   std::uint64_t board_version_ = 0;
+  std::map<std::size_t, MonotonicTime> next_offsets_;  // by slot
   MonotonicTime next_report_{};
   MonotonicTime next_refresh_{};
   MonotonicTime refreshed_at_{};

@@ -22,9 +22,17 @@ constexpr const char* kRebalancingObstacle =
 
 Status TaskMembership::open() {
   const std::string& id = core_.options().application_id;
-  const GroupOptions member = core_.member_options(core_.peers().thread_role(thread_));
+  const std::string role = core_.peers().thread_role(thread_);
+  const GroupOptions member = core_.member_options(role);
   WEIR_TRY_ASSIGN(group_, core_.peers().has_groups() ? core_.backend().make_group_member(id, member)
                                                      : core_.backend().make_group(id));
+  role_ = role;
+  // The members of a generation are then seen even while this thread is busy.
+  group_->set_waker([&core = core_] {
+    if (core.peers().has_rivals()) {
+      core.board().change([](AssignmentBoard::State& state) { state.has_rebalanced = true; });
+    }
+  });
   return {};
 }
 
@@ -54,6 +62,9 @@ void TaskMembership::leave() {
 }
 
 Status TaskMembership::join() {
+  if (role_ != core_.peers().thread_role(thread_)) {
+    WEIR_TRY(open());
+  }
   std::set<std::string> topics;
   for (const TaskSpec& spec : candidates_) {
     topics.insert(spec.lead.topic);
@@ -105,16 +116,20 @@ Result<GroupView> TaskMembership::describe() {
   return view;
 }
 
-// A member that makes no claims starts whatever a new generation assigns to it.
+// A member that makes no claims starts whatever a new generation assigns to it, and may have left
+// again by now.
 Result<bool> TaskMembership::keeps_tasks_as(const GroupMetadata& member) {
+  bool needs_leads = follows_group_;
   if (member.generation != generation_) {
     WEIR_TRY(describe().status());
     generation_ = member.generation;
+    const std::uint64_t sightings = core_.peers().sightings_without_claims();
+    needs_leads = std::exchange(sightings_, sightings) != sightings;
     unsettle();
     core_.board().change([](AssignmentBoard::State& state) { state.has_rebalanced = true; });
   }
   return owned_.empty() || (member.member_id == member_id_ &&
-                            (!follows_group_ || std::ranges::includes(led_tasks(), owned_)));
+                            (!needs_leads || std::ranges::includes(led_tasks(), owned_)));
 }
 
 Status TaskMembership::check_member(const GroupMetadata& member) {
@@ -135,8 +150,10 @@ void TaskMembership::set_member_id(const std::string& member_id) {
     lose_tasks();
   }
   member_id_ = member_id;
-  core_.board().change(
-      [this](AssignmentBoard::State& state) { state.claims.set_member(thread_, member_id_); });
+  core_.board().change([this](AssignmentBoard::State& state) {
+    state.claims.set_member(thread_, member_id_);
+    state.has_rebalanced = true;
+  });
 }
 
 std::set<TaskId> TaskMembership::led_tasks() const {

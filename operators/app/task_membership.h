@@ -30,6 +30,7 @@ class TaskMembership final : private GroupListener {
   TaskMembership& operator=(const TaskMembership&) = delete;
 
   Status open();
+  // It can be another one after set_candidates() and poll().
   Group& group() { return *group_; }
   // The next poll() joins the group for these tasks. Requires: leave() after an earlier call.
   void set_candidates(std::vector<TaskSpec> candidates);
@@ -72,6 +73,7 @@ class TaskMembership final : private GroupListener {
   const std::size_t thread_;
   const Callbacks callbacks_;
   std::unique_ptr<Group> group_;
+  std::string role_;  // of group_
   std::vector<TaskSpec> candidates_;
   std::set<TopicPartition> leads_;  // that the group has assigned to it
   std::set<TaskId> owned_;
@@ -79,6 +81,7 @@ class TaskMembership final : private GroupListener {
   std::string member_id_;            // under which it owns them
   std::int32_t generation_ = -1;     // the last one whose members it has seen
   bool follows_group_ = false;       // one of those members makes no claims
+  std::uint64_t sightings_ = 0;      // as in Peers, at that time
   std::uint64_t board_version_ = 0;  // that owned_ reflects; 0 if something else has changed
   bool is_served_ = true;
   std::string last_obstacle_;

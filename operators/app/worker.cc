@@ -137,7 +137,7 @@ void Worker::follow_directive(Duration timeout) {
     close_tasks(true);  // the rebalance checkpoints the stores, whose changelogs may be gone
     membership_.leave();
     // The others cannot tell a member that rejoins from one that died, and fence its producer.
-    was_fenced_ = was_fenced_ || (generation_ != 0 && core_.peers().has_groups());
+    was_fenced_ = was_fenced_ || (directive.generation > 1 && core_.peers().has_groups());
     if (!directive.assignment.has_value()) {
       core_.released(index_, directive.generation);
       core_.wait_for_news(timeout);

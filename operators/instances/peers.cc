@@ -43,7 +43,8 @@ Status Peers::open(const std::string& process_id, RepartitionOrder wanted) {
   has_groups_ = view.ok() || view.error().code() != Errc::kUnsupported;
   if (has_groups_) {
     WEIR_TRY(view.status());
-    claims_ = choose_claims();
+    const bool has_topic = is_legal_name(assignment_topic_name(options_.application_id));
+    wanted_claims_ = has_topic ? Claims::kMade : Claims::kNone;
   } else {
     process_id_ = "local";  // a successor takes over the transactional ids
   }
@@ -51,23 +52,6 @@ Status Peers::open(const std::string& process_id, RepartitionOrder wanted) {
     return is_thread(producer.transactional_id) &&
            producer.transactional_id.starts_with(producer_id(""));
   });
-}
-
-// A principal that was given only the topics of an earlier version keeps working.
-Peers::Claims Peers::choose_claims() const {
-  const std::string topic = assignment_topic_name(options_.application_id);
-  if (!is_legal_name(topic)) {
-    return Claims::kNone;
-  }
-  const Status described = backend_.admin().describe_topic(topic).status();
-  if (described.ok() || described.error().code() != Errc::kUnauthorized) {
-    return Claims::kMade;
-  }
-  WEIR_WARN(
-      "topic {} may not be used, so tasks move between instances without their state; allow "
-      "Create, Describe, DescribeConfigs, Read and Write on it application={}",
-      topic, options_.application_id);
-  return Claims::kNone;
 }
 
 std::string Peers::thread_role(std::size_t thread, Claims claims) {
@@ -108,7 +92,8 @@ GroupOptions Peers::member_options(const std::string& role) const {
   return member;
 }
 
-Result<RepartitionOrder> Peers::agree_on_order() {
+Result<RepartitionOrder> Peers::agree() {
+  claims_ = wanted_claims_.load();
   bool orders = wants_ordering_;
   if (wants_ordering_ && has_groups_) {
     WEIR_TRY_ASSIGN(const GroupView view, describe(options_.application_id));
@@ -200,6 +185,9 @@ Result<GroupView> Peers::describe(const std::string& group) {
   }
   if (is_of_tasks) {
     all_announce_ = std::ranges::none_of(view.members, lacks_ordering);
+    if (view.has_member_without_claims()) {
+      ++sightings_without_claims_;
+    }
     if (claims_ == Claims::kMade && shows_rival(view)) {
       has_rivals_ = true;
     }

@@ -45,15 +45,22 @@ class Peers {
   GroupOptions member_options(const std::string& role) const;
 
   // Chooses the wanted order, or kArrival while a member of the group does not announce ordering.
+  // Also makes renounce_claims() take effect.
   // Requires: no task of this instance is open.
-  Result<RepartitionOrder> agree_on_order();
+  Result<RepartitionOrder> agree();
   bool is_ordering() const { return is_ordering_; }
-  // Whether describe() has since seen a group for which agree_on_order() would choose otherwise.
-  bool is_order_outdated() const { return wants_ordering_ && is_ordering_ != all_announce_; }
+  // Whether agree() would now choose otherwise.
+  bool is_outdated() const {
+    return (wants_ordering_ && is_ordering_ != all_announce_) || claims_ != wanted_claims_;
+  }
 
   // Whether claims decide about this instance's tasks. They do from the moment at which describe()
   // first sees another instance that makes them.
-  bool has_rivals() const { return has_rivals_; }
+  bool has_rivals() const { return has_rivals_ && claims_ == Claims::kMade; }
+  // For good: the threads take other roles, with which the group decides about all tasks.
+  void renounce_claims() { wanted_claims_ = Claims::kNone; }
+  // How often describe() has seen a member of the application that makes no claims.
+  std::uint64_t sightings_without_claims() const { return sightings_without_claims_; }
 
   void set_member_id(std::size_t thread, std::string member_id);
   bool has_all_threads(const GroupView& view) const;
@@ -67,14 +74,15 @@ class Peers {
  private:
   GroupView::Member parse(const GroupMemberDescription& member) const WEIR_REQUIRES(mutex_);
   bool is_thread(const std::string& producer) const;
-  Claims choose_claims() const;
   bool shows_rival(const GroupView& view) const;
 
   Backend& backend_;
   const AppOptions& options_;
   bool has_groups_ = false;
   bool wants_ordering_ = false;
-  Claims claims_ = Claims::kNone;
+  std::atomic<Claims> wanted_claims_ = Claims::kNone;
+  std::atomic<Claims> claims_ = Claims::kNone;
+  std::atomic<std::uint64_t> sightings_without_claims_ = 0;
   std::atomic<bool> has_rivals_ = false;
   std::atomic<bool> is_ordering_ = false;
   std::atomic<bool> all_announce_ = true;

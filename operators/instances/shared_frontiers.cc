@@ -12,22 +12,14 @@ constexpr Duration kFrontierTurn = std::chrono::milliseconds(25);
 // A round that does not advance is reported this often, and counts as abandoned after the next one.
 constexpr Duration kFrontierRepeat = std::chrono::milliseconds(100);
 constexpr Duration kFrontierSilenceMax = std::chrono::milliseconds(300);
-// A task that starts later waits for everything that has been stored meanwhile.
-constexpr Duration kFrontierAgeMax = std::chrono::seconds(1);
+// The last author waits for at most so many others, because it may be the only one with records.
+constexpr std::uint32_t kTurnsBeforeAuthorMax = 4;
 
 }  // namespace
 
 void SharedFrontiers::set_ranks(std::map<std::size_t, std::uint32_t> ranks, std::uint32_t members) {
   ranks_ = std::move(ranks);
   members_ = members;
-}
-
-void SharedFrontiers::note(const FrontierReport& report, MonotonicTime now) {
-  const std::optional<FrontierReport> before = latest(report.sub_topology, now);
-  Latest& after = latest_[report.sub_topology] = {.report = report, .heard_at = now};
-  if (before.has_value()) {
-    after.report.frontier = std::max(report.frontier, before->frontier);
-  }
 }
 
 bool SharedFrontiers::publish(std::size_t thread, FrontierReport report, MonotonicTime now) {
@@ -43,7 +35,7 @@ bool SharedFrontiers::publish(std::size_t thread, FrontierReport report, Monoton
       return false;
     }
   }
-  note(report, now);
+  latest_[report.sub_topology] = {.report = report, .at = now};
   unsent_[report.sub_topology] = std::move(report);
   return true;
 }
@@ -60,17 +52,13 @@ bool SharedFrontiers::receive(const FrontierReport& report, MonotonicTime now) {
   if (std::ranges::any_of(ranks_, [&](const auto& own) { return own.second == report.author; })) {
     return false;
   }
-  note(report, now);
+  latest_[report.sub_topology] = {.report = report, .at = now};
   return true;
 }
 
-std::optional<FrontierReport> SharedFrontiers::latest(std::size_t sub_topology,
-                                                      MonotonicTime now) const {
+std::optional<SharedFrontiers::Heard> SharedFrontiers::latest(std::size_t sub_topology) const {
   const auto found = latest_.find(sub_topology);
-  if (found == latest_.end() || now - found->second.heard_at > kFrontierAgeMax) {
-    return std::nullopt;
-  }
-  return found->second.report;
+  return found == latest_.end() ? std::nullopt : std::optional(found->second);
 }
 
 MonotonicTime SharedFrontiers::turn_of(std::size_t thread, std::size_t sub_topology) const {
@@ -80,7 +68,10 @@ MonotonicTime SharedFrontiers::turn_of(std::size_t thread, std::size_t sub_topol
     return {};
   }
   const auto& [report, heard_at] = last->second;
-  const std::uint32_t before = (rank->second + members_ - 1 - report.author % members_) % members_;
+  std::uint32_t before = (rank->second + members_ - 1 - (report.author % members_)) % members_;
+  if (rank->second == report.author) {
+    before = std::min(before, kTurnsBeforeAuthorMax);
+  }
   return heard_at + before * kFrontierTurn +
          (report.wait.has_value() ? kFrontierSilenceMax : Duration::zero());
 }

@@ -17,6 +17,11 @@ namespace weir::internal {
 // the application checks as often as one thread would, however many it has. Pure.
 class SharedFrontiers {
  public:
+  struct Heard {
+    FrontierReport report;
+    MonotonicTime at;
+  };
+
   void clear() { *this = {}; }
   // The ranks of this instance's threads, in a group of `members`.
   void set_ranks(std::map<std::size_t, std::uint32_t> ranks, std::uint32_t members);
@@ -28,23 +33,15 @@ class SharedFrontiers {
   // A pass that was read from the topic. Returns false for one of this instance.
   bool receive(const FrontierReport& report, MonotonicTime now);
 
-  // The highest recent frontier, with the rest of the last report.
-  std::optional<FrontierReport> latest(std::size_t sub_topology, MonotonicTime now) const;
+  std::optional<Heard> latest(std::size_t sub_topology) const;
   // When the thread should begin a round if it hears of none until then. The successor of the last
   // author is first, so that the threads share the work and rarely begin at the same time.
   MonotonicTime turn_of(std::size_t thread, std::size_t sub_topology) const;
 
  private:
-  struct Latest {
-    FrontierReport report;
-    MonotonicTime heard_at;
-  };
-
-  void note(const FrontierReport& report, MonotonicTime now);
-
   std::map<std::size_t, std::uint32_t> ranks_;  // by thread
   std::uint32_t members_ = 0;
-  std::map<std::size_t, Latest> latest_;  // by sub-topology, like the next one
+  std::map<std::size_t, Heard> latest_;  // by sub-topology, like the next one
   std::map<std::size_t, FrontierReport> unsent_;
 };
 

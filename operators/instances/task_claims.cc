@@ -147,17 +147,16 @@ std::optional<InstanceReport> TaskClaims::next_report() {
 // ---- the group -------------------------------------------------------------------------------
 
 bool TaskClaims::needs_view() const {
-  const auto is_unlisted = [this](const Thread& thread) {
-    return !thread.member_id.empty() && view_.member(thread.member_id) == nullptr;
-  };
-  return !view_.is_stable || book_.has_member_beyond(view_) ||
-         std::ranges::any_of(threads_, is_unlisted);
+  return !view_.is_stable || book_.has_member_beyond(view_);
 }
 
+// A member that only a rebalance in progress omits can return with a new coordinator.
 void TaskClaims::set_view(GroupView view) {
   view_ = std::move(view);
   std::ranges::sort(view_.members, {}, &GroupView::Member::member_id);
-  book_.retain(view_);
+  if (view_.is_stable) {
+    book_.retain(view_);
+  }
 }
 
 std::vector<std::string> TaskClaims::silent_members() const {
@@ -288,7 +287,8 @@ std::optional<TaskClaims::Outlook> TaskClaims::decide() {
   const Census census = take_census(content());
   const std::vector<PlacedTask> placements = placements_of(census);
   for (Thread& thread : threads_) {
-    if (!thread.member_id.empty()) {
+    // A thread that is blocked does not notice that it was removed from the group.
+    if (view_.member(thread.member_id) != nullptr) {
       follow(thread, census, placements);
     }
   }

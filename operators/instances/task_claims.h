@@ -40,7 +40,7 @@ class TaskClaims {
   void set_states(const std::map<TaskId, LocalState>& states);
   void set_leaving() { is_leaving_ = true; }
 
-  // Another id ends the thread's claims; it is empty outside the group.
+  // Another id ends the thread's claims; it is empty outside the group. Call set_view() after it.
   void set_member(std::size_t thread, const std::string& member_id);
   std::optional<std::size_t> thread_of(const std::string& member_id) const;
   // For the only instance of an application, which needs no claims.

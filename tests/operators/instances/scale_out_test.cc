@@ -60,15 +60,15 @@ class SlowSource final : public ForwardingSource {
   std::set<std::uint32_t> paused_;
 };
 
-// Without the assignment topic, an instance makes no claims, like one of version 0.5.
+// An instance that may not create the assignment topic rejoins like one of version 0.5.
 class RestrictedAdmin final : public log::EmbeddedAdmin {
  public:
   using EmbeddedAdmin::EmbeddedAdmin;
-  Result<TopicDescription> describe_topic(const std::string& name) override {
-    if (name.ends_with("-assignment")) {
-      return Error(Errc::kUnauthorized, "no right to describe " + name);
+  Result<TopicDescription> create_topic(const TopicSpec& spec) override {
+    if (spec.name.ends_with("-assignment")) {
+      return Error(Errc::kUnauthorized, "no right to create " + spec.name);
     }
-    return EmbeddedAdmin::describe_topic(name);
+    return EmbeddedAdmin::create_topic(spec);
   }
 };
 

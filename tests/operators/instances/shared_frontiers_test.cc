@@ -41,13 +41,11 @@ TEST(SharedFrontiers, ARoundThatContinuesIsLeftToItsAuthor) {
   EXPECT_EQ(frontiers.turn_of(1, 1), kStart + milliseconds(300));
 }
 
-TEST(SharedFrontiers, KeepsTheHighestFrontierForASecond) {
-  SharedFrontiers frontiers = instance();
-  frontiers.receive(pass_of(1, 50), kStart);
-  frontiers.receive(pass_of(2, 40), kStart);
-  EXPECT_EQ(frontiers.latest(1, kStart).value_or(FrontierReport()).frontier.time, 50);
-  EXPECT_FALSE(frontiers.latest(0, kStart).has_value());
-  EXPECT_FALSE(frontiers.latest(1, kStart + milliseconds(1001)).has_value());
+TEST(SharedFrontiers, TheOnlyThreadWithRecordsDoesNotWaitForAllOthers) {
+  SharedFrontiers frontiers;
+  frontiers.set_ranks({{0, 7}}, 100);
+  frontiers.publish(0, pass_of(0, 50), kStart);
+  EXPECT_EQ(frontiers.turn_of(0, 1), kStart + milliseconds(100));
 }
 
 TEST(SharedFrontiers, PassesOnOnlyTheLatestNewsOfItsOwnThreads) {

@@ -187,5 +187,28 @@ TEST(TaskClaims, NoTaskHasTwoRunnersAndInTheEndEachHasOne) {
   }
 }
 
+TEST(TaskClaims, AThreadThatHangsOutsideTheGroupDoesNotStopItsSiblings) {
+  const TopicPartition input{"in", PartitionId(0)};
+  const TaskId task{0, PartitionId(0)};
+  TaskClaims claims(2);
+  claims.set_tasks({{.id = task, .inputs = {input}, .lead = input}});
+  claims.set_states({});
+  claims.set_member(0, "hung");
+  claims.set_member(1, "alive");
+  claims.grant(0, {task});
+  claims.restart_reader(Offset(0));
+  GroupView view;
+  view.is_stable = true;
+  view.members = {{.member_id = "alive", .producer_id = {}, .instance = {}, .makes_claims = true}};
+
+  claims.set_view(view);
+  claims.decide();
+  claims.receive(claims.next_report().value_or(InstanceReport()));
+  claims.set_view(view);
+  claims.decide();
+
+  EXPECT_EQ(claims.take(1), std::set{task});
+}
+
 }  // namespace
 }  // namespace weir::internal::task_claims_test
