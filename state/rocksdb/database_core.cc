@@ -40,7 +40,8 @@ class QuietLogger final : public rocksdb::Logger {
   }
 };
 
-// Each store partition has several files, and opening one again for a lookup is slow.
+// Each store partition has several files, and opening one again for a lookup is slow. This
+// bounds the memory of open tables; FileSystemAdapter bounds their descriptors.
 int open_tables_max() {
   rlimit limit{};
   const rlim_t files = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
@@ -171,7 +172,9 @@ void remove_surplus_levels(DatabaseCore& core, const std::string& name, weir::Fi
 DatabaseCore::DatabaseCore(weir::FileSystem& files, std::string path,
                            const CheckpointDatabaseOptions& settings)
     : path_(std::move(path)),
-      adapter_(std::make_shared<FileSystemAdapter>(files)),
+      adapter_(std::make_shared<FileSystemAdapter>(files, settings.read_only
+                                                              ? FileSystemAdapter::Role::kReader
+                                                              : FileSystemAdapter::Role::kOwner)),
       env_(rocksdb::NewCompositeEnv(adapter_)),
       block_cache_(BlockCache::open(settings.block_cache_bytes)),
       options_(make_options(env_.get(), settings, *block_cache_)) {

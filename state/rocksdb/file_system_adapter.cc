@@ -1,5 +1,6 @@
 #include "state/rocksdb/file_system_adapter.h"
 
+#include "state/checkpoint/descriptor_share.h"
 #include "state/rocksdb/status_mapping.h"
 
 #include <algorithm>
@@ -56,6 +57,58 @@ class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  private:
   std::shared_ptr<File> file_;
 };
+
+// RocksDB neither removes nor renames a file that its own database is reading.
+class ReopenedFile final : public rocksdb::FSRandomAccessFile {
+ public:
+  ReopenedFile(weir::FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
+  IOStatus Read(std::uint64_t position, std::size_t size, const IOOptions& /*options*/,
+                Slice* result, char* scratch, IODebugContext* /*debug*/) const override {
+    const auto file = files_.open(path_, OpenMode::kRead);
+    if (!file.ok()) {
+      *result = Slice();
+      return to_io_status(file.error());
+    }
+    return read_into(**file, position, size, result, scratch);
+  }
+
+ private:
+  weir::FileSystem& files_;
+  std::string path_;
+};
+
+// A mapping keeps a removed file readable, and needs no descriptor.
+class MappedFile final : public rocksdb::FSRandomAccessFile {
+ public:
+  explicit MappedFile(std::unique_ptr<SharedMapping> mapping) : mapping_(std::move(mapping)) {}
+  IOStatus Read(std::uint64_t position, std::size_t size, const IOOptions& /*options*/,
+                Slice* result, char* scratch, IODebugContext* /*debug*/) const override {
+    const std::string_view all(mapping_->data(), mapping_->size());
+    *result =
+        Slice(scratch, all.copy(scratch, size, std::min<std::uint64_t>(position, all.size())));
+    return IOStatus::OK();
+  }
+
+ private:
+  std::unique_ptr<SharedMapping> mapping_;
+};
+
+Result<std::unique_ptr<rocksdb::FSRandomAccessFile>> open_table(weir::FileSystem& files,
+                                                                const std::string& path,
+                                                                FileSystemAdapter::Role role) {
+  using Table = std::unique_ptr<rocksdb::FSRandomAccessFile>;
+  WEIR_TRY_ASSIGN(auto file, DescriptorShare::of_tables().try_open(files, path, OpenMode::kRead));
+  if (file != nullptr) {
+    return Table(std::make_unique<RandomAccessFile>(std::move(file)));
+  }
+  WEIR_TRY_ASSIGN(const FileInfo info, files.info(path));
+  // An empty file cannot be mapped. RocksDB reports it as damaged.
+  if (role == FileSystemAdapter::Role::kOwner || info.size == 0) {
+    return Table(std::make_unique<ReopenedFile>(files, path));
+  }
+  WEIR_TRY_ASSIGN(auto mapping, files.map(path, info.size, false));
+  return Table(std::make_unique<MappedFile>(std::move(mapping)));
+}
 
 class WritableFile final : public rocksdb::FSWritableFile {
  public:
@@ -172,11 +225,11 @@ IOStatus FileSystemAdapter::NewSequentialFile(const std::string& path,
 IOStatus FileSystemAdapter::NewRandomAccessFile(
     const std::string& path, const FileOptions& /*options*/,
     std::unique_ptr<rocksdb::FSRandomAccessFile>* result, IODebugContext* /*debug*/) {
-  auto file = files_.open(path, OpenMode::kRead);
+  auto file = open_table(files_, path, role_);
   if (!file.ok()) {
     return to_io_status(file.error());
   }
-  *result = std::make_unique<RandomAccessFile>(std::move(file).value());
+  *result = std::move(file).value();
   return IOStatus::OK();
 }
 

@@ -21,6 +21,8 @@ namespace weir::state {
 // name), for all others it is not supported.
 //
 // Threading: thread-safe. Ownership: borrows `files`, which outlives it.
+// Bounds:    sorted files keep descriptors within DescriptorShare::of_tables(). An owner opens each
+//            further one for every read. A reader maps it, because the owner may remove it.
 class FileSystemAdapter final : public rocksdb::FileSystem {
  public:
   static constexpr std::string_view kIngestSuffix = ".ingest";
@@ -28,7 +30,10 @@ class FileSystemAdapter final : public rocksdb::FileSystem {
   // or drops one. Opening a database does not read that file. Version 10 cannot do without it.
   static constexpr bool kRefusesOptionsFiles = ROCKSDB_MAJOR < 10;
 
-  explicit FileSystemAdapter(weir::FileSystem& files) : files_(files) {}
+  enum class Role { kOwner, kReader };
+
+  explicit FileSystemAdapter(weir::FileSystem& files, Role role = Role::kOwner)
+      : files_(files), role_(role) {}
 
   // Why the last LockFile() failed, when somebody else holds the lock.
   std::optional<Error> lock_failure() const;
@@ -96,6 +101,7 @@ class FileSystemAdapter final : public rocksdb::FileSystem {
 
  private:
   weir::FileSystem& files_;
+  const Role role_;
   mutable Mutex mutex_;
   std::optional<Error> lock_failure_ WEIR_GUARDED_BY(mutex_);
 };

@@ -1,10 +1,13 @@
 #include "state/spill/spill_file.h"
 
+#include "state/checkpoint/descriptor_share.h"
+
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/key_value_store.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstring>
 #include <span>
 #include <utility>
@@ -53,6 +56,25 @@ SpilledRow spilled_header(ByteView bytes) {
     std::memcpy(&header, bytes.data(), sizeof(header));
   }
   return header;
+}
+
+// The file has no name, so it needs a descriptor for as long as it exists.
+Result<std::shared_ptr<File>> create_spill_file(const ScratchPlace& place) {
+  WEIR_TRY_ASSIGN(auto file, DescriptorShare::of_spill_files().try_open(*place.files, place.path,
+                                                                        OpenMode::kCreateTruncate));
+  if (file == nullptr) {
+    return Error(
+        Errc::kExhausted,
+        "spill files have used their 1/16 of the limit on open files; raise it (ulimit -n)");
+  }
+  WEIR_TRY(place.files->remove_file(place.path));
+  return file;
+}
+
+// A lack of descriptors affects many stores at once, and is reported for only one.
+bool is_worth_a_warning(const Error& error) {
+  static std::atomic<bool> has_lacked_descriptors{false};
+  return error.code() != Errc::kExhausted || !has_lacked_descriptors.exchange(true);
 }
 
 }  // namespace
@@ -109,7 +131,7 @@ void SpillFile::put(ByteView key, std::uint64_t hash, NullableBytes value) {
     done = sweep(std::max(kSweptBytesMin, is_kept ? kSweptPerByte * size : 0));
   }
   if (!done.ok()) {
-    if (!std::exchange(has_warned_, true)) {
+    if (!std::exchange(has_warned_, true) && is_worth_a_warning(done.error())) {
       WEIR_WARN("evicted rows are read from RocksDB, which is slower path={} error=\"{}\"",
                 place_.path, weir::internal::plain_error_text(done.error()));
     }
@@ -120,8 +142,7 @@ void SpillFile::put(ByteView key, std::uint64_t hash, NullableBytes value) {
 
 Status SpillFile::append(ByteView key, std::uint32_t tag, ByteView value) {
   if (file_ == nullptr) {
-    WEIR_TRY_ASSIGN(file_, place_.files->open(place_.path, OpenMode::kCreateTruncate));
-    WEIR_TRY(place_.files->remove_file(place_.path));
+    WEIR_TRY_ASSIGN(file_, create_spill_file(place_));
   }
   SpilledRow header{.key_size = static_cast<std::uint16_t>(key.size()),
                     .value_size = static_cast<std::uint16_t>(value.size())};

@@ -20,7 +20,8 @@ namespace weir::state {
 //
 // Threading: one thread at a time.
 // Bounds:    memory as set; on disk 1.1 times the size of the rows in the index, at most 32 GiB,
-//            and nothing while the free space is below both 8 GiB and a tenth of the disk.
+//            and nothing while the free space is below both 8 GiB and a tenth of the disk, or
+//            while DescriptorShare::of_spill_files() is used up.
 class SpillFile {
  public:
   explicit SpillFile(ScratchPlace place) : place_(std::move(place)) {}

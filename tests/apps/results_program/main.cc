@@ -5,6 +5,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <tuple>
 
 namespace results_program {
 
@@ -73,6 +74,15 @@ void add_copies(const weir::Stream<Text, Sale>& sales) {
       .to(weir::Topic<Pair, double>{"out"});
 }
 
+// For descriptors_test.py, which reads the stores.
+void add_ten_stores(const weir::Stream<Text, Sale>& sales) {
+  const auto shops = sales.group_by(&Sale::shop);
+  for (int i = 0; i < 10; ++i) {
+    std::ignore =
+        shops.count(weir::KvStore<Text, std::int64_t>::named("counts" + std::to_string(i)));
+  }
+}
+
 }  // namespace
 }  // namespace results_program
 
@@ -89,6 +99,8 @@ int main(int argc, char** argv) {
     jobs::add_visits(sales);
   } else if (job == "copies") {
     jobs::add_copies(sales);
+  } else if (job == "ten-stores") {
+    jobs::add_ten_stores(sales);
   } else {
     jobs::add_days(sales, job);  // the name of a time zone
   }
