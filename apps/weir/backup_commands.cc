@@ -11,6 +11,7 @@
 
 #include <weir/log/backup_client.h>
 #include <weir/log/object_stores.h>
+#include <weir/runtime/internal/host_process.h>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -185,6 +186,8 @@ Result<int> take_backups_repeatedly(const CommonOptions& common, const BackupArg
         return code;
       }
     }
+    // glibc keeps the pages of a backup's buffers, and the next backup often takes new ones.
+    weir::internal::return_free_pages();
     session.wait_until(start + std::chrono::seconds(arguments.every_seconds));
   }
   return kOk;

@@ -14,6 +14,7 @@
 #include <weir/log/shared_log.h>
 #include <weir/registry/registry_server.h>
 #include <weir/runtime/http_settings.h>
+#include <weir/runtime/internal/host_process.h>
 #include <weir/runtime/memory_origin.h>
 
 #include <fmt/format.h>
@@ -26,6 +27,23 @@
 
 namespace weir::cli {
 namespace {
+
+// glibc rarely reuses the space of large aligned buffers, such as those of a backup's reads, and
+// keeps its pages. Without this, the process grows to several times its live heap.
+class HeapTrimmer {
+ public:
+  static constexpr Duration kInterval = std::chrono::seconds(10);
+
+  void step() {
+    if (const MonotonicTime now = system_clock().monotonic(); now >= due_) {
+      due_ = now + kInterval;
+      weir::internal::return_free_pages();
+    }
+  }
+
+ private:
+  MonotonicTime due_{};
+};
 
 // Completes `options.console` from the configuration file and the environment.
 Result<log::SharedLogOptions> read_serve_settings(ServeOptions& options,
@@ -117,11 +135,13 @@ Status serve_as_node(const CommonOptions& common, const ServeOptions& options,
                      Bell& bell) {
   WEIR_TRY_ASSIGN(const auto node, log::SharedLog::open(common.data, settings));
   const Status served = announce_and_wait(common, options, *node, *node, [&] {
+    HeapTrimmer trimmer;
     while (!is_stopping && node->failure().ok()) {
       // Only for its messages: a server keeps waiting for the other nodes.
       node->wait_until_ready([&] { return is_stopping.load(); })
           .ignore("close() reports a failure");
       bell.wait(std::chrono::milliseconds(100));
+      trimmer.step();
     }
   });
   const Status closed = node->close();
@@ -156,8 +176,10 @@ Status serve_until_stopped(const CommonOptions& common, ServeOptions options) {
   Status ran = server.status();
   if (server.ok()) {
     ran = announce_and_wait(common, options, *served, **server, [&] {
+      HeapTrimmer trimmer;
       while (!is_stopping) {
-        bell.wait(std::chrono::hours(1));
+        bell.wait(HeapTrimmer::kInterval);
+        trimmer.step();
       }
     });
     server->reset();

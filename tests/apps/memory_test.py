@@ -124,3 +124,28 @@ class Results(Case):
                                   "statestore.cache.max.bytes=0", stdin=lines)
         self.assertEqual([(row["key"], row["value"]) for row in map(json.loads, output.splitlines())],
                          sorted(collections.Counter(self.text.decode().split()).items()))
+
+
+class FreedBuffers(Case):
+    # The pool keeps one free buffer of each size up to 4 MiB for a backup's reads, and one or two for the producer.
+    KEPT_MAX = 32 * MIB
+
+    def start(self, *arguments: str) -> subprocess.Popen[str]:
+        process = self.enterContext(subprocess.Popen(self.command("weir", *arguments), stdout=subprocess.PIPE, text=True))
+        self.addCleanup(process.kill)
+        return process
+
+    def test_a_server_and_a_repeated_backup_return_them_to_the_system(self) -> None:
+        self.weir("topic", "create", "t", "--partitions", "2")
+        server = self.start("serve", "--listen", "0")
+        server.stdout.readline()
+        backup = self.start("backup", "--to", os.path.join(self.folder, "backups"), "--every", "1s", "--keep", "1")
+        for records in (250, 60, 250, 120, 250, 180):
+            self.weir("produce", "t", stdin=(b"x" * 99_999 + b"\n") * records)
+            backup.stdout.readline()
+
+        def anonymous_bytes(process: subprocess.Popen[str]) -> int:
+            return 1024 * int(re.search(r"RssAnon:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())[1])
+
+        for process in (backup, server):
+            wait_until(lambda process=process: anonymous_bytes(process) < self.KEPT_MAX)
