@@ -6,6 +6,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/history_config.h"
 #include "apps/cli/log_handle.h"
+#include "apps/cli/log_wait.h"
 #include "apps/cli/output.h"
 #include "apps/cli/output_topic.h"
 #include "apps/cli/progress.h"
@@ -19,6 +20,7 @@
 #include <weir/operators/internal/checkpoint_executor.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/http_settings.h>
+#include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -39,13 +41,18 @@ namespace {
 constexpr auto kRedrawInterval = std::chrono::milliseconds(250);
 constexpr auto kDrainTime = std::chrono::seconds(60);
 constexpr auto kLingerTime = std::chrono::seconds(5);
+// For the rebalance that follows when the session of a stopped instance has expired.
+constexpr auto kRebalanceTime = std::chrono::seconds(10);
 constexpr std::size_t kRowsOnTerminal = 20;
 constexpr const char* kMemorySetting = "weir.memory.max.bytes";
 
 class Run {
  public:
   Run(StreamProgram program, const StreamOptions& options)
-      : program_(std::move(program)), options_(options), inputs_(options.other_inputs) {
+      : program_(std::move(program)),
+        options_(options),
+        inputs_(options.other_inputs),
+        start_(options.until_end ? AtOutage::kFail : AtOutage::kWait) {
     if (!options.input.empty() || program_.table != nullptr) {
       inputs_.insert(inputs_.begin(), options.input);
     }
@@ -55,6 +62,7 @@ class Run {
     // From here to the end: whenever the signal comes, the directory is closed.
     const StopSignal signal([this] {
       stop_ = true;
+      start_.stop();
       if (has_feeder_) {
         feeder_->stop();
       }
@@ -67,10 +75,16 @@ class Run {
     if (!options_.from_dir.empty()) {
       WEIR_TRY(open_stored());
     }
-    WEIR_TRY_ASSIGN(log_, LogHandle::open(options_.common, Access::kCreate));
+    WEIR_TRY(read_app_options(".").status());  // a mistake must not wait for the log
+    Result<std::unique_ptr<LogHandle>> opened = start_.open(options_.common, Access::kCreate);
+    if (start_.was_interrupted()) {
+      return {};
+    }
+    WEIR_TRY_ASSIGN(log_, std::move(opened));
     Status done = log_->wait_until_ready([this] { return stop_.load(); });
     if (done.ok()) {
       done = execute_on_log();  // leaves the group before a node stops
+      done = start_.was_interrupted() ? Status() : done;
       if (program_.jobs != nullptr) {
         const Status finished = program_.jobs->finish(log_->backend(), done.ok() && !stop_);
         done = done.ok() ? finished : done;
@@ -111,7 +125,7 @@ class Run {
   }
 
   Status execute_on_log() {
-    WEIR_TRY_ASSIGN(AppOptions app_options, read_app_options());
+    WEIR_TRY_ASSIGN(AppOptions app_options, read_app_options(log_->state_directory()));
     WEIR_TRY_ASSIGN(const std::unique_ptr<Backend> overlay, make_overlay());
     Backend& backend = overlay != nullptr ? *overlay : log_->backend();
     const ApplicationFolder application{.state_dir = app_options.state_dir,
@@ -122,22 +136,23 @@ class Run {
         return {};
       }
     }
-    const bool has_output = !options_.output.empty() || program_.table != nullptr;
-    WEIR_TRY(has_output ? check_output(backend.admin(), application, inputs_, options_.output)
-                        : Status());
-    for (const std::string& input : inputs_) {
-      WEIR_TRY(check_input(backend.admin(), application, input));
-    }
-    WEIR_TRY(has_output ? check_closed_windows(backend, application) : Status());
+    WEIR_TRY(start_.retry([&] { return check_topics(backend, application); }));
     WEIR_TRY(open_feeder());
-    WEIR_TRY(has_output ? make_topic(options_.output, program_.output_config) : Status());
-    WEIR_TRY(open_view(app_options.state_dir));
-    WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
 
     const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(app_options);
-    App app(std::move(topology), app_options, backend,
-            {system_clock(), posix_file_system(), *executor, program_.before_commit});
-    WEIR_TRY(app.start());
+    std::unique_ptr<App> started;
+    WEIR_TRY(start_.retry([&]() -> Status {
+      WEIR_TRY(has_output() ? make_topic(options_.output, program_.output_config) : Status());
+      WEIR_TRY(open_view(app_options.state_dir));
+      WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
+      auto attempt = std::make_unique<App>(
+          std::move(topology), app_options, backend,
+          Environment{system_clock(), posix_file_system(), *executor, program_.before_commit});
+      WEIR_TRY(attempt->start());
+      started = std::move(attempt);
+      return {};
+    }));
+    App& app = *started;
     const MetricsRegistry::Handle job_metrics = start_output_jobs(app);
     WEIR_TRY_ASSIGN(
         const auto server,
@@ -168,6 +183,17 @@ class Run {
     const Status printed = print();
     linger();
     return printed;
+  }
+
+  bool has_output() const { return !options_.output.empty() || program_.table != nullptr; }
+
+  Status check_topics(Backend& backend, const ApplicationFolder& application) {
+    WEIR_TRY(has_output() ? check_output(backend.admin(), application, inputs_, options_.output)
+                          : Status());
+    for (const std::string& input : inputs_) {
+      WEIR_TRY(check_input(backend.admin(), application, input));
+    }
+    return has_output() ? check_closed_windows(backend, application) : Status();
   }
 
   MetricsRegistry::Handle start_output_jobs(App& app) {
@@ -301,17 +327,20 @@ class Run {
       return {};
     }
     WEIR_TRY_ASSIGN(feeder_, program_.open_feeder(log_->backend()));
-    for (const std::string& input : inputs_) {
-      WEIR_TRY(make_topic(input, history_config()));
-    }
-    log::ProducerOptions options;
-    options.batch_size = 64 << 10;
-    WEIR_TRY_ASSIGN(producer_, log::Producer::open(log_->backend(), options));
+    WEIR_TRY(start_.retry([this]() -> Status {
+      for (const std::string& input : inputs_) {
+        WEIR_TRY(make_topic(input, history_config()));
+      }
+      log::ProducerOptions options;
+      options.batch_size = 64 << 10;
+      WEIR_TRY_ASSIGN(producer_, log::Producer::open(log_->backend(), options));
+      return {};
+    }));
     has_feeder_ = true;
     return stop_ ? Status() : feeder_->preload(*producer_);
   }
 
-  Result<AppOptions> read_app_options() {
+  Result<AppOptions> read_app_options(const std::string& state_directory_of_log) {
     WEIR_TRY_ASSIGN(auto settings, parse_pairs(options_.config));
     for (auto setting = settings.lower_bound(std::string(kHttpSettings));
          setting != settings.end() && setting->first.starts_with(kHttpSettings);) {
@@ -329,7 +358,7 @@ class Run {
       settings.erase("state.dir");
     }
     if (!options_.common.state_dir.empty() || program_.defaults.state_dir.empty()) {
-      settings.try_emplace("state.dir", log_->state_directory());
+      settings.try_emplace("state.dir", state_directory_of_log);
     }
     if (is_node() && program_.defaults.session_timeout_ms == AppOptions().session_timeout_ms) {
       settings.try_emplace("session.timeout.ms", "6000");  // group.min.session.timeout.ms
@@ -363,7 +392,11 @@ class Run {
 
   // Until the end, a signal or an error.
   Status work(App& app, Admin& admin) {
-    WEIR_TRY_ASSIGN(Progress::Text text, processed(app, admin));
+    Progress::Text text;
+    WEIR_TRY(start_.retry([&]() -> Status {
+      WEIR_TRY_ASSIGN(text, processed(app, admin));
+      return {};
+    }));
     const Progress progress(options_.common, std::move(text));
     std::thread feeding;
     if (feeder_) {
@@ -406,12 +439,11 @@ class Run {
         WEIR_TRY(fed_);
       }
       if (fed && options_.until_end) {
-        if (!drain) {
-          WEIR_TRY_ASSIGN(drain, watch_end(app));
-        }
-        WEIR_TRY_ASSIGN(const bool done, drain->done());
-        if (done) {
-          return {};
+        const Result<bool> done = has_ended(app, drain);
+        if (!done.ok() && awaits_other_instances(app, done.error())) {
+          drain.reset();
+        } else if (!done.ok() || *done) {
+          return done.status();
         }
       }
       WEIR_TRY(show_live());
@@ -422,8 +454,28 @@ class Run {
     return {};
   }
 
-  Result<std::unique_ptr<DrainWatch>> watch_end(App& app) const {
-    return program_.finishes_input ? app.finish_input() : app.watch_drain();
+  Result<bool> has_ended(App& app, std::unique_ptr<DrainWatch>& drain) const {
+    if (!drain) {
+      WEIR_TRY_ASSIGN(drain, program_.finishes_input ? app.finish_input() : app.watch_drain());
+    }
+    return drain->done();
+  }
+
+  // An instance that stopped without leaving its group keeps its tasks until its session expires.
+  // One that has them for longer is running, and finish_input()'s refusal is then reported.
+  bool awaits_other_instances(const App& app, const Error& error) {
+    if (!program_.finishes_input || error.code() != Errc::kUnsupported || !app.error().ok()) {
+      return false;
+    }
+    const MonotonicTime now = system_clock().monotonic();
+    if (!alone_by_) {
+      const Duration wait_max =
+          std::chrono::milliseconds(app.options().session_timeout_ms) + kRebalanceTime;
+      alone_by_ = now + wait_max;
+      WEIR_WARN("--finish waits up to {} seconds for other instances to leave application={}",
+                wait_max / std::chrono::seconds(1), options_.application_id);
+    }
+    return now < *alone_by_;
   }
 
   std::optional<std::size_t> rows() const {
@@ -444,6 +496,8 @@ class Run {
   StreamProgram program_;
   const StreamOptions& options_;
   std::vector<std::string> inputs_;
+  LogWait start_;
+  std::optional<MonotonicTime> alone_by_;
   std::unique_ptr<log::StoredLog> stored_;
   StoredLosses losses_;
   std::unique_ptr<LogHandle> log_;

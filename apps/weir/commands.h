@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/log_handle.h"
+#include "apps/cli/log_wait.h"
 #include "apps/cli/options.h"
 #include "apps/weir/offset_target.h"
 #include "apps/weir/record_text.h"
@@ -240,7 +241,8 @@ int with_log(const CommonOptions& common, Access access,
 // The same for a command that transfers records. It keeps all bootstrap servers, because it may
 // outlive the one that with_log() would choose.
 int with_log_for_transfer(const CommonOptions& common, Access access,
-                          const std::function<Status(LogHandle&)>& command);
+                          const std::function<Status(LogHandle&)>& command,
+                          AtOutage at_outage = AtOutage::kFail);
 
 inline constexpr const char* kProgram = "weir";
 

@@ -3,6 +3,7 @@
 #include "apps/cli/bell.h"
 #include "apps/cli/console_options.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/cli/log_wait.h"
 #include "apps/cli/properties_file.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/report/json_values.h"
@@ -56,15 +57,17 @@ Status run_console(const CommonOptions& common, const ConsoleCommandOptions& opt
   std::signal(SIGPIPE, SIG_IGN);
   Bell bell;
   std::atomic<bool> is_stopping = false;
+  LogWait wait(AtOutage::kWait);
   const StopSignal stop([&] {
     is_stopping = true;
+    wait.stop();
     bell.ring();
   });
 
   std::unique_ptr<LogHandle> cluster;
   std::unique_ptr<Console> running;
   if (common.is_cluster()) {
-    Result<std::unique_ptr<LogHandle>> opened = LogHandle::open(common, Access::kRead);
+    Result<std::unique_ptr<LogHandle>> opened = wait.open(common, Access::kRead);
     if (is_stopping) {
       return {};  // it has nothing to finish
     }

@@ -173,9 +173,11 @@ int export_topic(const CommonOptions& common, const ExportCommandOptions& option
   }
   const ExportOptions converted = export_options_of(options);
   const bool writes = converted.on_error == ExportErrorPolicy::kDeadLetter;
+  const bool waits = options.follow && options.outage_max.count() == 0;
   return with_log_for_transfer(
       common, writes ? Access::kWrite : Access::kRead,
-      [&](LogHandle& log) { return export_from(log, common, options, converted); });
+      [&](LogHandle& log) { return export_from(log, common, options, converted); },
+      waits ? AtOutage::kWait : AtOutage::kFail);
 }
 
 }  // namespace weir::cli

@@ -123,11 +123,14 @@ int import_database(const CommonOptions& common, const ImportCommandOptions& com
     postgres.timeout = command.timeout;
   }
   const std::unique_ptr<ImportSource> source = make_postgres_source(std::move(postgres));
+  const bool waits = command.import.follow && !command.drops && command.outage_max.count() == 0;
   return with_log_for_transfer(
-      common, command.drops ? Access::kWrite : Access::kCreate, [&](LogHandle& log) {
+      common, command.drops ? Access::kWrite : Access::kCreate,
+      [&](LogHandle& log) {
         return command.drops ? drop_slot(log, common, command.import.name, *source)
                              : import_into(log, common, command, *source);
-      });
+      },
+      waits ? AtOutage::kWait : AtOutage::kFail);
 }
 
 }  // namespace

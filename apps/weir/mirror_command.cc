@@ -2,6 +2,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
+#include "apps/cli/log_wait.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/properties_file.h"
 #include "apps/cli/stop_signal.h"
@@ -323,13 +324,28 @@ Status run_mirror(const CommonOptions& common, const MirrorOptions& options) {
   if (options.from_time) {
     WEIR_TRY_ASSIGN(from_time, parse_time(*options.from_time));
   }
-  WEIR_TRY_ASSIGN(auto source, LogHandle::open(from, Access::kRead));
   MirrorSelection selection(options, common);
-  WEIR_TRY_ASSIGN(const auto topics, selection.select(source->admin()));
-  if (!from.is_cluster() && is_same_log(from, to)) {
-    source.reset();
+  std::set<std::string> topics;
+  std::unique_ptr<LogHandle> source;
+  std::unique_ptr<LogHandle> target;
+  LogWait wait(options.follow ? AtOutage::kWait : AtOutage::kFail);
+  const auto select = [&]() -> Status {
+    WEIR_TRY_ASSIGN(topics, selection.select(source->admin()));
+    return {};
+  };
+  const auto open_logs = [&]() -> Status {
+    WEIR_TRY_ASSIGN(source, wait.open(from, Access::kRead));
+    WEIR_TRY(wait.retry(select));
+    if (!from.is_cluster() && is_same_log(from, to)) {
+      source.reset();
+    }
+    WEIR_TRY_ASSIGN(target, wait.open(to, Access::kCreate));
+    return {};
+  };
+  WEIR_TRY_ASSIGN(const bool goes_on, wait.run_until_signal(open_logs));
+  if (!goes_on) {
+    return target != nullptr ? target->close() : Status();
   }
-  WEIR_TRY_ASSIGN(const auto target, LogHandle::open(to, Access::kCreate));
   if (source && !target->cluster_id().empty() && source->cluster_id() == target->cluster_id()) {
     WEIR_TRY(check_mirror_names(options, from, from));  // two addresses of one cluster
   }

@@ -42,16 +42,21 @@ int with_log(const CommonOptions& common, Access access,
 }
 
 int with_log_for_transfer(const CommonOptions& common, Access access,
-                          const std::function<Status(LogHandle&)>& command) {
-  auto log = LogHandle::open(common, access);
-  if (!log.ok()) {
-    return report(kProgram, log.error());
+                          const std::function<Status(LogHandle&)>& command, AtOutage at_outage) {
+  LogWait wait(at_outage);
+  std::unique_ptr<LogHandle> log;
+  const Result<bool> goes_on = wait.run_until_signal([&]() -> Status {
+    WEIR_TRY_ASSIGN(log, wait.open(common, access));
+    return {};
+  });
+  if (log == nullptr) {
+    return goes_on.ok() ? kOk : report(kProgram, goes_on.error());
   }
-  Status done = command(**log);
-  if (!done.ok() && exit_code(done.error()) == kTimedOut && (*log)->embedded() == nullptr) {
+  Status done = *goes_on ? command(*log) : Status();
+  if (!done.ok() && exit_code(done.error()) == kTimedOut && log->embedded() == nullptr) {
     done = as_incomplete(done.error());
   }
-  const Status closed = (*log)->close();
+  const Status closed = log->close();
   const Status& outcome = done.ok() ? closed : done;
   return outcome.ok() ? kOk : report(kProgram, outcome.error());
 }

@@ -22,6 +22,7 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <dlfcn.h>
@@ -150,7 +151,19 @@ std::string take(Settings& settings, const std::string& name) {
   return setting.empty() ? std::string() : std::move(setting.mapped());
 }
 
+// Until then, an outage of the log is waited out.
+bool& has_started() {
+  static bool has_started = false;
+  return has_started;
+}
+
+bool awaits_log(const Status& done) {
+  return !done.ok() && !has_started() && is_retriable(done.error().code()) &&
+         !is_shortage(done.error().code());
+}
+
 Result<std::unique_ptr<HttpEndpoint>> serve(HttpPages pages) {
+  has_started() = true;
   WEIR_TRY_ASSIGN(auto endpoint, HttpEndpoint::open({}, std::move(pages)));
   std::cerr << "serving " + endpoint->address() + "\n";
   return endpoint;
@@ -166,6 +179,16 @@ Status run_processor(Backend& log, const SessionProcessorOptions& options, const
               handler)));
   WEIR_TRY_ASSIGN(const auto endpoint, serve(session_pages(*processor)));
   return run_until_signal(*processor);
+}
+
+Status run_lanes(Topology topology, const AppOptions& options, Backend& log) {
+  std::atomic<bool> is_signalled = false;
+  const auto signals = watch_termination_signals([&is_signalled](int) { is_signalled = true; });
+  const Status done = run_until_signal(std::move(topology), options, log, [](App&) {
+    has_started() = true;
+    return std::shared_ptr<void>();
+  });
+  return is_signalled && awaits_log(done) ? Status() : done;
 }
 
 // run_until_signal() does not expose its App, so a pipeline with an endpoint runs until it is killed.
@@ -266,7 +289,7 @@ Status run(const std::vector<std::string>& arguments) {
   }
   Topology topology = takes_batches ? topology_of(app.application_id, options, batches)
                                     : topology_of(app.application_id, options, singly);
-  return kind == "lanes" ? run_until_signal(std::move(topology), app, *log)
+  return kind == "lanes" ? run_lanes(std::move(topology), app, *log)
                          : serve_application(std::move(topology), app, *log);
 }
 
@@ -286,7 +309,12 @@ rd_kafka_error_t* rd_kafka_commit_transaction(rd_kafka_t* rk, int timeout_ms) {
 }
 
 int main(int argc, char** argv) {
-  const weir::Status done = weir::session_program::run({argv, argv + argc});
+  weir::Status done = weir::session_program::run({argv, argv + argc});
+  while (weir::session_program::awaits_log(done)) {
+    std::cerr << "waiting for the log: " + done.error().to_string() + "\n";
+    weir::internal::pause_for(std::chrono::seconds(1));
+    done = weir::session_program::run({argv, argv + argc});
+  }
   std::cerr << (done.ok() ? "" : done.error().to_string() + "\n");
   return done.ok() ? 0 : 1;
 }
