@@ -14,7 +14,6 @@ from workloads import Export, Mirror, Pipeline
 
 WORKLOADS = {kind.name: kind for kind in (Pipeline, Sessions, Export, Mirror)}
 PROGRESS_SECONDS_MAX = 120
-EXIT_UNAVAILABLE = 4
 
 
 class Deployment:
@@ -104,18 +103,9 @@ class Deployment:
     def on_exit(self, service: Service, code: int) -> None:
         """For a process that has ended by itself, or badly."""
         self.on_crash(service)
-        # A program exits if it cannot open the log. Until then, session_program handles no signal.
+        # Until it has opened the log, session_program handles no signal.
         is_opening = service.name.startswith("sessions") and "serving" not in service.output()
-        could_not_start = (
-            service.name.startswith("pipeline")
-            and code == EXIT_UNAVAILABLE
-            and "stopped with an error" not in service.output()
-            and service.process is not None  # it was not being stopped
-        )
-        met_outage = self.plan.has_faults() and (
-            is_opening or could_not_start or "cannot connect to Kafka" in service.last_words()
-        )
-        if not ((is_opening and code == -signal.SIGTERM) or (met_outage and code > 0)):
+        if not (is_opening and code == -signal.SIGTERM):
             self.fail("exit", service.name, f"exit code {code}: {service.last_words()}")
 
     def on_crash(self, service: Service) -> None:

@@ -17,8 +17,6 @@ from report import Failure, Fatal
 from servers import BIN, Servers
 from service import Service
 
-TAKEOVER_SECONDS = 4
-
 
 class Workload:
     """By default, the input numbers the records of each key."""
@@ -164,8 +162,6 @@ class Pipeline(Workload):
             finishing.start()
             time.sleep(60)  # until the other member's session has expired
             finishing.end(signal.SIGTERM)
-        if self.plan.log == "directory":
-            time.sleep(TAKEOVER_SECONDS)  # an instance that stops during a takeover cannot leave its group
         finishing.command = lambda name, command=finishing.command: [*command(name), "--finish"]
         finishing.start()
         if code := finishing.end(0):
