@@ -43,8 +43,8 @@ Status LogWait::retry(const std::function<Status()>& step) {
 // Returns whether to try again.
 bool LogWait::pause_after(const Error& error) {
   const bool is_outage = is_retriable(error.code()) && !is_shortage(error.code());
-  if (at_outage_ == AtOutage::kFail ||
-      !(is_outage || (is_stopped_ && error.code() == Errc::kClosed))) {
+  const bool is_cancelled = is_stopped_ && error.code() == Errc::kClosed;
+  if (at_outage_ == AtOutage::kFail || (!is_outage && !is_cancelled)) {
     return false;
   }
   if (!is_stopped_) {

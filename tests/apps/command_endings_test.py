@@ -185,9 +185,10 @@ class EndingCase(Case):
 
 class BeforeTheCall(EndingCase):
     LINES = tuple(f"{name} {arguments}" for name, arguments in REMOTE.items())
-
     # The console is a service, and waits: see follow_outage_test.py.
-    def all_fail(self, location, message, lines=tuple(line for line in LINES if not line.startswith("console"))):
+    FAILING = tuple(line for line in LINES if not line.startswith("console"))
+
+    def all_fail(self, location, message, lines=FAILING):
         def check(line):
             run = Run(self, line, location, BRIEF)
             self.assertEqual(run.wait(), 4, run.text())

@@ -131,7 +131,8 @@ class FreedBuffers(Case):
     KEPT_MAX = 32 * MIB
 
     def start(self, *arguments: str) -> subprocess.Popen[str]:
-        process = self.enterContext(subprocess.Popen(self.command("weir", *arguments), stdout=subprocess.PIPE, text=True))
+        command = self.command("weir", *arguments)
+        process = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
         self.addCleanup(process.kill)
         return process
 
@@ -145,7 +146,8 @@ class FreedBuffers(Case):
             backup.stdout.readline()
 
         def anonymous_bytes(process: subprocess.Popen[str]) -> int:
-            return 1024 * int(re.search(r"RssAnon:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())[1])
+            status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
+            return 1024 * int(re.search(r"RssAnon:\s*(\d+)", status)[1])
 
         for process in (backup, server):
             wait_until(lambda process=process: anonymous_bytes(process) < self.KEPT_MAX)
