@@ -12,6 +12,20 @@ foreach(release IN LISTS releases)
   list(APPEND programs ${targets})
 endforeach()
 
+list(SORT releases COMPARE NATURAL)
+list(GET releases -1 newest)
+
+# A manual declares names of its own that it never defines, so the linker only reports missing symbols, and the test
+# fails for those of Weir. Only with its relocations does the program still list them.
+function(link_manual manual)
+  file(CONFIGURE OUTPUT empty_main.cc CONTENT "int main() {}\n")
+  add_executable(${manual}_linked ${CMAKE_CURRENT_BINARY_DIR}/empty_main.cc)
+  target_link_libraries(${manual}_linked PRIVATE ${manual})
+  target_link_options(${manual}_linked PRIVATE -no-pie LINKER:--warn-unresolved-symbols,--emit-relocs)
+  add_test(NAME ${manual}_linked COMMAND ${CMAKE_NM} --undefined-only $<TARGET_FILE:${manual}_linked>)
+  set_tests_properties(${manual}_linked PROPERTIES FAIL_REGULAR_EXPRESSION " _Z[A-Z]*4weir")
+endfunction()
+
 foreach(program IN LISTS programs)
   # A precompiled header would hide a missing include, except in a file that starts with the same headers.
   get_target_property(directory ${program} SOURCE_DIR)
@@ -28,9 +42,11 @@ foreach(program IN LISTS programs)
     endif()
   endif()
 
-  # Nothing links the object files of the manuals, and generating their code would take more than half of the time.
+  # Generating the code of the manuals would take more than half of the time, so only --full links the newest.
   get_target_property(type ${program} TYPE)
-  if(type STREQUAL OBJECT_LIBRARY)
+  if(type STREQUAL OBJECT_LIBRARY AND "$ENV{WEIR_TEST_FULL}" AND directory STREQUAL ${RELEASES_DIR}/${newest}/programs)
+    link_manual(${program})
+  elseif(type STREQUAL OBJECT_LIBRARY)
     target_compile_options(${program} PRIVATE -fsyntax-only)
   endif()
 
