@@ -22,7 +22,7 @@ class ManyStores(Case):
         sales.write_text("".join(json.dumps({"shop": shop, "cents": 1, "at": "2026-01-01T00:00:00Z"}) + "\n"
                                  for shop in shops))
         for _ in range(2):  # the second run reads the checkpoints
-            self.run_program("results_program", "ten-stores", "--load", sales, "--until-end",
+            self.run_program("results_program", "ten-stores", "--load", sales, "--key", "shop", "--until-end",
                              "--partitions", str(PARTITIONS))
             self.assertNotIn("open files", self.stderr)
         self.assertGreater(len(list(pathlib.Path(self.data).glob("state/**/*.sst"))), 9 * PARTITIONS)

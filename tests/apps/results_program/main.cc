@@ -76,7 +76,7 @@ void add_copies(const weir::Stream<Text, Sale>& sales) {
 
 // For descriptors_test.py, which reads the stores.
 void add_ten_stores(const weir::Stream<Text, Sale>& sales) {
-  const auto shops = sales.group_by(&Sale::shop);
+  const auto shops = sales.group_by_key();
   for (int i = 0; i < 10; ++i) {
     std::ignore =
         shops.count(weir::KvStore<Text, std::int64_t>::named("counts" + std::to_string(i)));
