@@ -257,10 +257,12 @@ void AppCore::request_stop(bool abort, MonotonicTime deadline) {
   changed_.notify_all();
 }
 
-// The tasks of a static member wait for its return.
+// The tasks of a static member wait for its return. Leaving the group causes a rebalance, during
+// which an unclaimed task could not start.
 bool AppCore::can_hand_over() {
   return options_.group_instance_id.empty() && board_.with([](const AssignmentBoard::State& state) {
-    return state.outlook != nullptr && state.outlook->has_successors && state.claims.claims_state();
+    return state.outlook != nullptr && state.outlook->has_successors &&
+           (state.claims.claims_state() || state.outlook->has_unclaimed);
   });
 }
 

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <chrono>
 #include <map>
 #include <utility>
@@ -78,7 +77,7 @@ Status AssignmentRunner::open() {
   WEIR_TRY_ASSIGN(topic_, AssignmentTopic::open(core_.backend(), core_.options()));
   board_.change([this](BoardState& state) { state.claims.restart_reader(topic_->position()); });
   board_.set_waker([topic = topic_.get()] { topic->wake(); });
-  reported_at_ = core_.now();
+  reported_at_ = heard_all_at_ = core_.now();
   return {};
 }
 
@@ -109,9 +108,7 @@ Status AssignmentRunner::read(Duration timeout) {
   if (has_frontier) {
     core_.order().notify();
   }
-  if (is_read_back && !undecided_since_.has_value()) {
-    failing_since_.reset();
-  } else if (!is_read_back && now - reported_at_ > kReadBackMax) {
+  if (!is_read_back && now - reported_at_ > kReadBackMax) {
     return Error(Errc::kTimedOut, "a report was written, but has not been read back");
   }
   return {};
@@ -136,44 +133,39 @@ Status AssignmentRunner::refresh_view() {
 }
 
 void AssignmentRunner::decide() {
-  const std::optional<bool> is_decided = board_.with([](BoardState& state) -> std::optional<bool> {
+  const bool has_changed = board_.with([this](BoardState& state) {
     if (!std::exchange(state.has_changed, false)) {
-      return std::nullopt;
+      return false;
     }
     state.has_report = true;
     if (std::optional<TaskClaims::Outlook> outlook = state.claims.decide()) {
       share_frontiers_among(outlook->view, state);
       state.outlook = std::make_shared<const TaskClaims::Outlook>(*std::move(outlook));
-      return true;
-    }
-    if (state.outlook != nullptr && state.outlook->view.is_stable) {
+      failing_since_.reset();
+    } else if (state.outlook != nullptr && state.outlook->view.is_stable) {
       TaskClaims::Outlook outdated = *state.outlook;
       outdated.view.is_stable = false;
       state.outlook = std::make_shared<const TaskClaims::Outlook>(std::move(outdated));
     }
-    return false;
+    silent_ =
+        state.claims.needs_view() ? std::vector<std::string>() : state.claims.silent_members();
+    return true;
   });
-  if (is_decided.has_value()) {
+  if (has_changed) {
     board_.announce();
-    undecided_since_ =
-        *is_decided ? std::nullopt : std::optional(undecided_since_.value_or(core_.now()));
   }
 }
 
 // A new reader makes the others repeat their reports.
 void AssignmentRunner::recall_silent_members() {
   const MonotonicTime now = core_.now();
-  if (now < next_warning_ || now - undecided_since_.value_or(now) < kAssignmentWarningInterval) {
-    return;
-  }
-  next_warning_ = now + kAssignmentWarningInterval;
-  const std::vector<std::string> silent =
-      board_.with([](const BoardState& state) { return state.claims.silent_members(); });
-  if (!silent.empty()) {
+  if (silent_.empty()) {
+    heard_all_at_ = now;
+  } else if (now - heard_all_at_ >= kAssignmentWarningInterval) {
     WEIR_WARN(
         "no task can move until these members have reported their tasks or left the group; see "
         "their logs application={} members={}",
-        core_.options().application_id, fmt::join(silent, ","));
+        core_.options().application_id, fmt::join(silent_, ","));
     close();
   }
 }
@@ -200,7 +192,6 @@ void AssignmentRunner::handle(Error error) {
   const MonotonicTime now = core_.now();
   const MonotonicTime since = failing_since_.value_or(now);
   failing_since_ = since;
-  undecided_since_ = undecided_since_.value_or(now);
   retry_at_ = now + kAssignmentRetry;
   if (error.code() == Errc::kUnauthorized) {
     WEIR_WARN(

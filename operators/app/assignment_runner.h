@@ -6,6 +6,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 namespace weir::internal {
 
@@ -45,7 +47,8 @@ class AssignmentRunner final : public Runner {
   MonotonicTime reported_at_{};
   MonotonicTime retry_at_{};
   MonotonicTime next_warning_{};
-  std::optional<MonotonicTime> undecided_since_;
+  std::vector<std::string> silent_;  // the members for whose reports the last decision waited
+  MonotonicTime heard_all_at_{};
   std::optional<MonotonicTime> failing_since_;
   bool is_leaving_ = false;
   bool is_stopped_ = false;

@@ -265,6 +265,8 @@ TaskClaims::Outlook TaskClaims::outlook_of(const Census& census,
   for (std::size_t i = 0; i < tasks_.size(); ++i) {
     if (const std::optional<std::size_t> holder = census.input.tasks[i].holder) {
       outlook.view.claimants->emplace(tasks_[i].lead, *census.members[*holder]);
+    } else {
+      outlook.has_unclaimed = true;
     }
     if (is_here(placements[i].target) && !outlook.granted.contains(tasks_[i].id)) {
       outlook.warm_ups.insert(tasks_[i].id);

@@ -29,6 +29,7 @@ class TaskClaims {
     std::set<TaskId> warm_ups;    // tasks that this instance gets when its state is current
     std::set<TaskId> granted;     // to any of its threads
     bool has_successors = false;  // instances that stay, and could take over its tasks
+    bool has_unclaimed = false;   // a task is between two owners
   };
 
   explicit TaskClaims(std::size_t threads = 0) : threads_(threads) {}
