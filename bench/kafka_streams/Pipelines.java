@@ -37,7 +37,8 @@ public final class Pipelines {
     return builder.build();
   }
 
-  public static void main(String[] args) {
+  /** From the arguments after the first. */
+  static Properties settings(String[] args) {
     Properties settings = new Properties();
     settings.put("bootstrap.servers", args[1]);
     settings.put("application.id", args[2]);
@@ -47,7 +48,11 @@ public final class Pipelines {
       String[] pair = args[i].split("=", 2);
       settings.put(pair[0], pair[1]);
     }
-    KafkaStreams streams = new KafkaStreams(topology(args[0], args[2]), settings);
+    return settings;
+  }
+
+  public static void main(String[] args) {
+    KafkaStreams streams = new KafkaStreams(topology(args[0], args[2]), settings(args));
     Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
     streams.start();
   }

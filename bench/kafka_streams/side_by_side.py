@@ -23,6 +23,7 @@ cluster = importlib.import_module("cluster")
 
 PIPELINES = ("word-count", "window", "join")
 UNITS = {"cpu": "ns", "cold_cpu": "ns", "rate": "records/s", "peak_rss": "MiB"}
+AGAINST = f"Kafka Streams {kafka.VERSION}"
 
 
 @contextlib.contextmanager
@@ -54,6 +55,13 @@ def peak_mebibytes(pid: int) -> float:
     return int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
 
 
+def compile_java(folder: str, *more_sources: Path) -> None:
+    javac = [kafka.JAVA, "com.sun.tools.javac.Main", "-proc:none", "-d", folder,
+             "-cp", ":".join(map(str, Path(kafka.JARS).glob("kafka-*.jar")))]
+    if subprocess.run([*javac, *HERE.glob("*.java"), *more_sources], check=False).returncode != 0:
+        sys.exit("kafka-streams: cannot compile the Java programs; run scripts/setup --compat, scripts/compat_jars")
+
+
 def java(folder: str, main_class: str) -> list[str]:
     return [kafka.JAVA, "-Xmx512m", f"-Djava.io.tmpdir={folder}", "-cp", f"{folder}:{kafka.JARS}/*",
             f"-Dlog4j2.configurationFile={HERE}/log4j2.properties", main_class]
@@ -78,12 +86,18 @@ def measure(program: list[str], pipeline: str, folder: str, options: argparse.Na
                     "peak_rss": peak_mebibytes(client.pid)}
 
 
-def report(output: str, metric: str, value: float, unit: str, baseline: float | None) -> None:
+def print_row(output: str, job: str, metric: str, figure: tuple[float, str], baseline: float | None,
+              against: str) -> None:
+    value, unit = figure
     ratio = round(value / baseline, 3) if baseline else None
-    row = {"job": "kafka-streams", "metric": metric, "value": round(value), "unit": unit, "ratio": ratio,
-           "against": f"Kafka Streams {kafka.VERSION}" if baseline else ""}
+    row = {"job": job, "metric": metric, "value": round(value), "unit": unit, "ratio": ratio,
+           "against": against if baseline else ""}
     text = "\t".join("" if field is None else str(field) for field in row.values())
     print(json.dumps(row) if output == "json" else text, flush=True)
+
+
+def report(output: str, metric: str, value: float, unit: str, baseline: float | None) -> None:
+    print_row(output, "kafka-streams", metric, (value, unit), baseline, AGAINST)
 
 
 def compare(pipeline: str, folder: str, options: argparse.Namespace) -> None:
@@ -115,10 +129,7 @@ def main() -> None:
         sys.exit(f"kafka-streams: {reason}")
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="weir-bench-"))
-        javac = [kafka.JAVA, "com.sun.tools.javac.Main", "-proc:none", "-d", folder,
-                 "-cp", ":".join(map(str, Path(kafka.JARS).glob("kafka-*.jar")))]
-        if subprocess.run([*javac, *HERE.glob("*.java")], check=False).returncode != 0:
-            sys.exit("kafka-streams: cannot compile the Java programs; run scripts/setup --compat, scripts/compat_jars")
+        compile_java(folder)
         if not options.bootstrap_server:
             options.bootstrap_server = stack.enter_context(cluster.Cluster(folder)).bootstrap
         for pipeline in [options.case] if options.case else PIPELINES:
