@@ -27,6 +27,10 @@ if(TARGET weir_main)
   add_executable(service_calls_bench EXCLUDE_FROM_ALL service_calls/main.cc)
   weir_compile_fast(service_calls_bench)
   target_link_libraries(service_calls_bench PRIVATE weir::main weir_warnings)
+
+  add_executable(scale_out_bench EXCLUDE_FROM_ALL scale_out/main.cc)
+  weir_compile_fast(scale_out_bench)
+  target_link_libraries(scale_out_bench PRIVATE weir::main weir_warnings)
 endif()
 
 # Only scripts/bench builds it.
