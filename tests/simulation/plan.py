@@ -24,6 +24,7 @@ OPERATIONS = ("start", "stop", "restart", "grow", "idle", "watch")
 TROUBLES = ("call", "flood", "refuse", "redrive")  # of one session; they are no faults
 WAIT_SECONDS_MAX = 3  # of the other sessions, during a `watch`
 INSTANCES = {"pipeline": 2, "sessions": 2, "export": 1, "mirror": 1}
+INSTANCES_MAX = INSTANCES | {"pipeline": 4}  # the further ones exist only if an event names them
 TRIGGERS = [f"{api} {direction}" for api in API_KEYS for direction in ("request", "response")]
 
 
@@ -54,6 +55,7 @@ class Plan:
     settings: dict[str, Settings] = field(default_factory=dict)  # of the server, the kind of producer and each workload
     events: list[Event] = field(default_factory=list)
     pace: float = 0.25  # seconds between the producers' bursts
+    pause_max: float = 0  # seconds; if set, it replaces the bound of pauses.py, and holds with faults too
 
     def has_faults(self) -> bool:
         """Otherwise it only deploys applications, grows topics and idles. A static member must return."""
@@ -87,8 +89,13 @@ class Plan:
         return plan
 
     def processes(self) -> list[str]:
-        counts = {"node": NODES[self.log], **{name: INSTANCES[name] for name in self.workloads}}
+        counts = {"node": NODES[self.log], **{name: INSTANCES_MAX[name] for name in self.workloads}}
         return [f"{name}-{number + 1}" for name, count in counts.items() for number in range(count)]
+
+    def instance_count(self, workload: str) -> int:
+        named = (name.partition("-") for event in self.events for name in (event.target, event.other))
+        numbers = [int(number) for owner, _, number in named if owner == workload and number]
+        return max([INSTANCES.get(workload, 2), *numbers])
 
     def check(self) -> None:
         """A misspelled name must not give a run in which nothing happens."""
@@ -98,6 +105,8 @@ class Plan:
             require("workload", name, INSTANCES)
         for owner in self.settings:
             require("owner of settings", owner, [*self.workloads, self.producer, *["server"] * bool(NODES[self.log])])
+        if self.pause_max:
+            require("workload of pause_max", "pipeline", self.workloads)
         for event in self.events:
             require("action", event.action, OPERATIONS + TROUBLES + FAULTS)
             require("trigger", event.trigger, ["", *TRIGGERS])
@@ -119,6 +128,7 @@ class Plan:
                 workloads=[other for other in self.workloads if other != name],
                 settings={owner: given for owner, given in self.settings.items() if owner != name},
                 events=[event for event in self.events if not event.target.startswith(name)],
+                pause_max=0 if name == "pipeline" else self.pause_max,
             )
         if self.log == "cluster":
             kept = [event for event in self.events if not {event.target, event.other} & {"node-2", "node-3"}]
@@ -212,6 +222,20 @@ def with_service_calls(plan: Plan) -> Plan:
         pacing["session.retry.max.attempts"] = 3
     settings = plan.settings | {"sessions": plan.settings["sessions"] | pacing}
     return dataclasses.replace(plan, events=events, settings=settings)
+
+
+def with_instances(plan: Plan, count: int) -> Plan:
+    """Lets the pipeline reach `count` instances. The events of the plan keep their order and their times."""
+    rng = random.Random(f"{plan.seed} instances")
+    events = list(plan.events)
+    for number in range(INSTANCES["pipeline"] + 1, count + 1) if "pipeline" in plan.workloads else []:
+        start = rng.randint(0, len(events))
+        events.insert(start, Event(0, "start", f"pipeline-{number}"))
+        action = rng.choice(["", "stop", "restart", *["kill"] * plan.has("kill")])
+        if action and start + 2 <= len(events):
+            seconds = 0 if action == "stop" else round(rng.uniform(0, 15 if action == "kill" else 3), 2)
+            events.insert(rng.randint(start + 2, len(events)), Event(0, action, f"pipeline-{number}", seconds))
+    return dataclasses.replace(plan, events=events)
 
 
 def watched_trouble(rng: random.Random, plan: Plan) -> list[Event]:

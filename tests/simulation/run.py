@@ -7,8 +7,10 @@ import re
 import time
 from pathlib import Path
 
+import balance
 import control
 import misplaced
+import pauses
 from deployment import Deployment
 from events import Events
 from plan import Plan
@@ -55,6 +57,38 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
                 return
 
 
+def watch_pauses(deployment: Deployment, pipeline: Workload) -> None:
+    """While an instance runs, each record of an input or a repartition topic must be committed within the bound."""
+    judge, is_idle = pauses.Judge(), False
+    while True:
+        time.sleep(pauses.sample_seconds(deployment.plan))
+        running = frozenset(one.incarnation for one in pipeline.instances if one.process)
+        if not running or (is_idle and not deployment.has_traffic and pipeline.feeder.is_idle()):
+            continue
+        with deployment.has_no_commands:
+            began, rows = time.monotonic(), pipeline.offsets()
+        running &= {one.incarnation for one in pipeline.instances if one.process}
+        is_idle = not any(row["lag"] for row in rows)
+        started = frozenset(one.incarnation for one in pipeline.instances if one.starts)
+        is_static = "group.instance.id" in pipeline.settings
+        if is_static and running != started:  # its tasks wait for its return
+            running = frozenset()
+        layout = (started if is_static else None, tuple(pipeline.inputs.values()))
+        sample = pauses.Sample(began, time.monotonic(), running, layout, rows)
+        if text := judge.add(sample, pauses.bound(deployment.plan, rows)):
+            deployment.fail("pause", pipeline.name, text)
+            return
+
+
+def await_balance(deployment: Deployment, pipeline: Workload) -> None:
+    deadline = time.monotonic() + balance.CONVERGE_SECONDS_MAX
+    while text := balance.imbalance({one.name: balance.snapshot_of(one) for one in pipeline.instances if one.process}):
+        if time.monotonic() > deadline:
+            deployment.fail("balance", pipeline.name, f"{balance.CONVERGE_SECONDS_MAX} s after the input, {text}")
+            return
+        deployment.sleep(1)
+
+
 def await_clean_status(deployment: Deployment) -> None:
     deployment.wait_until("weir", "weir status has a finding", lambda: deployment.servers.run("status").returncode == 0)
 
@@ -87,6 +121,9 @@ def run(deployment: Deployment) -> None:
     for workload in workloads:
         if workload.groups:
             deployment.in_background(lambda workload=workload: watch_status(deployment, workload))
+    pipeline = deployment.workloads.get("pipeline")
+    if pipeline and (deployment.plan.pause_max or not deployment.plan.has_faults()):
+        deployment.in_background(lambda: watch_pauses(deployment, pipeline))
     Events(deployment).run()
     deployment.sleep(2)
     note("the input ends")
@@ -95,6 +132,8 @@ def run(deployment: Deployment) -> None:
         workload.feed(1)
     deployment.pause_traffic()
     deployment.await_progress()
+    if pipeline:
+        await_balance(deployment, pipeline)
     stop_and_judge(deployment)
 
 

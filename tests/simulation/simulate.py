@@ -18,7 +18,7 @@ import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from plan import INSTANCES, NODES, Plan, generate
+from plan import INSTANCES, INSTANCES_MAX, NODES, Plan, generate, with_instances
 from report import Failure, Report
 
 HERE = Path(__file__).resolve().parent
@@ -166,6 +166,13 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--log", choices=NODES, help="generate the plans for this kind of log")
     parser.add_argument("--workload", choices=INSTANCES, help="skip the seeds whose plans lack this workload")
     parser.add_argument(
+        "--instances",
+        type=int,
+        choices=range(INSTANCES["pipeline"], INSTANCES_MAX["pipeline"] + 1),
+        default=INSTANCES["pipeline"],
+        help="add events to each plan so that its pipeline has up to this many instances",
+    )
+    parser.add_argument(
         "--jobs",
         type=int,
         default=len(os.sched_getaffinity(0)),
@@ -200,6 +207,7 @@ def main() -> int:
         for seed in arguments.seeds or [arguments.plan.seed]
     )
     plans = (plan for plan in plans if arguments.workload in (None, *plan.workloads))
+    plans = (with_instances(plan, arguments.instances) for plan in plans)
     failed = 0
     for outcome in simulate_all(plans, arguments.jobs):
         if arguments.verbose:

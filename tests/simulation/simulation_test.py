@@ -1,6 +1,7 @@
 """Seeds and reduced scenarios of whole deployments, and the simulator's own parts."""
 
 import dataclasses
+import itertools
 import json
 import os
 import random
@@ -11,10 +12,12 @@ import unittest
 from collections.abc import Iterable, Iterator
 from unittest import mock
 
+import pauses
 import simulate
+from balance import Snapshot, imbalance
 from calls import Call, excess, longest_wait
 from histories import differences
-from plan import Event, Plan, generate
+from plan import Event, Plan, generate, with_instances
 from report import Failure, Report
 from simulate import BIN, HERE, UNSUPPORTED, Outcome, simulate_all
 
@@ -59,6 +62,10 @@ class Seeds(Case):
     def test_generated_deployments(self) -> None:
         self.assert_pass(map(generate, range(SEED, SEED + (1000 if FULL else 10))))
 
+    def test_four_instances_of_a_pipeline(self) -> None:
+        plans = (plan for seed in range(SEED, SEED + 1000) if "pipeline" in (plan := generate(seed)).workloads)
+        self.assert_pass(with_instances(plan, 4) for plan in itertools.islice(plans, 200 if FULL else 2))
+
     def test_three_nodes_with_kills_repeat_their_trace(self) -> None:
         plans = (plan for seed in range(SEED, SEED + 1000) if (plan := generate(seed, "cluster")).has("kill"))
         for plan, _ in zip(plans, range(20 if FULL else 1), strict=False):
@@ -74,6 +81,11 @@ class Scenarios(Case):
             with self.subTest(path.stem):
                 self.assert_pass(schedules(f"scenarios/{path.name}", 20 if FULL else 1))
 
+    def test_a_pause_beyond_its_bound_is_found(self) -> None:
+        (plan,) = schedules("scenarios/kill_costs_at_most_15_seconds.json", 1)
+        outcome = simulate.simulate(dataclasses.replace(plan, pause_max=5))  # less than a session
+        self.assertEqual([failure.kind for failure in outcome.report.failures], ["pause"], outcome.details())
+
 
 class Idle(unittest.TestCase):
     def test_an_idle_deployment_sends_few_requests(self) -> None:
@@ -85,6 +97,74 @@ class Idle(unittest.TestCase):
         self.assertLessEqual(requests["Fetch"], 8, requests)
         self.assertLessEqual(requests["Metadata"], 8, requests)  # no missing topic is polled
         self.assertLessEqual(sum(requests.values()), 56, requests)
+
+
+def first_pause(*samples: tuple[float, str, int | None, int], grows_at: float = 99) -> float | None:
+    """Each sample has its time, a letter for each running instance, the committed offset and the end."""
+    judge = pauses.Judge()
+    for time, running, offset, end in samples:
+        lag = None if offset is None else end - offset
+        row = {"group": "g", "topic": "in", "partition": 0, "currentOffset": offset, "logEndOffset": end, "lag": lag}
+        if judge.add(pauses.Sample(time, time + 0.5, frozenset(running), time >= grows_at, [row]), 5):
+            return time
+    return None
+
+
+def snapshot(*threads: str, state: str = "RUNNING") -> Snapshot:
+    """Of an application with 3 and 2 tasks. Each thread is given by the ids of its tasks."""
+    tasks = [
+        {"task": task, "thread": number} | ({"subTopology": 1} if task[0] == "1" else {})
+        for number, ids in enumerate(threads)
+        for task in ids.split()
+    ]
+    return {"state": state, "taskCounts": [3, 2], "threads": [{} for _ in threads], "tasks": tasks}
+
+
+class Judges(unittest.TestCase):
+    def test_a_pause_counts_from_the_end_of_the_sample_that_saw_the_record(self) -> None:
+        self.assertEqual(first_pause((0, "a", 3, 4), (5.4, "a", 3, 4), (5.6, "a", 3, 4)), 5.6)
+        self.assertEqual(first_pause((0, "a", None, 4), (6, "a", None, 4)), 6)
+
+    def test_a_record_can_wait_too_long_while_its_partition_advances(self) -> None:
+        self.assertEqual(first_pause((0, "a", 0, 9), (3, "a", 4, 9), (6, "a", 8, 9)), 6)
+
+    def test_a_steady_lag_or_an_idle_partition_is_no_pause(self) -> None:
+        self.assertIsNone(first_pause((0, "a", 0, 4), (4, "a", 4, 8), (8, "a", 8, 12), (12, "a", 12, 16)))
+        self.assertIsNone(first_pause((0, "a", 4, 4), (9, "a", 4, 5)))
+        self.assertIsNone(first_pause((0, "a", None, 0), (9, "a", None, 0)))
+
+    def test_a_pause_continues_through_a_rolling_deployment_but_not_a_restart(self) -> None:
+        self.assertEqual(first_pause((0, "a", 3, 4), (3, "ab", 3, 4), (6, "b", 3, 4)), 6)
+        self.assertEqual(first_pause((0, "a", 3, 4), (3, "b", 3, 4), (6, "b", 3, 4), (9, "b", 3, 4)), 9)
+
+    def test_a_growth_starts_the_count_again(self) -> None:
+        self.assertIsNone(first_pause((0, "a", 3, 4), (3, "a", 3, 4), (6, "a", 3, 4), grows_at=3))
+
+    def test_the_bound_has_a_commit_interval_for_each_stage(self) -> None:
+        plan = Plan(1, "server", ["pipeline"], settings={"pipeline": {"commit.interval.ms": 1000}})
+        rows = [{"group": "g", "topic": topic} for topic in ("in", "a-repartition", "a-repartition", "b-repartition")]
+        self.assertEqual(pauses.bound(plan, rows), 8)
+        self.assertEqual(pauses.bound(dataclasses.replace(plan, pause_max=15), rows), 15)
+
+    def test_each_stage_must_be_even_among_all_threads(self) -> None:
+        self.assertIsNone(imbalance({"a": snapshot("0_0 0_1 1_0"), "b": snapshot("0_2 1_1")}))
+        self.assertIsNone(imbalance({"a": snapshot("0_0 1_0", "0_1"), "b": snapshot("0_2", "1_1")}))
+        self.assertIn("sub-topology 0", imbalance({"a": snapshot("0_0 0_1 0_2"), "b": snapshot("1_0 1_1")}) or "")
+        self.assertIn("sub-topology 1", imbalance({"a": snapshot("0_0 1_0 1_1", "0_1"), "b": snapshot("0_2")}) or "")
+        self.assertTrue(imbalance({"a": snapshot("0_0 0_1 1_0"), "b": snapshot("0_2 1_1", "")}))
+
+    def test_each_task_must_run_once_in_a_running_instance(self) -> None:
+        for other in (snapshot("0_2"), snapshot("0_2 1_0"), snapshot("0_2 1_1", state="REBALANCING"), None):
+            with self.subTest(other):
+                self.assertTrue(imbalance({"a": snapshot("0_0 0_1 1_0"), "b": other}))
+
+    def test_more_instances_leave_the_rest_of_a_plan_as_it_is(self) -> None:
+        for plan in map(generate, range(300)):
+            larger = Plan.from_json(with_instances(plan, 4).to_json())
+            added = [event for event in larger.events if event.target in ("pipeline-3", "pipeline-4")]
+            self.assertEqual([event for event in larger.events if event not in added], plan.events)
+            self.assertEqual(larger.instance_count("pipeline"), 4 if "pipeline" in plan.workloads else 2)
+            self.assertEqual(with_instances(plan, 2), plan)
 
 
 class Tools(unittest.TestCase):

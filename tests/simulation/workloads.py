@@ -12,7 +12,7 @@ from typing import Any
 from feeder import PROGRAM, Feeder
 from histories import differences, histories
 from misplaced import is_reported, misplaced_keys
-from plan import INSTANCES, Plan, Settings
+from plan import Plan, Settings
 from report import Failure, Fatal
 from servers import BIN, Servers
 from service import Service
@@ -33,7 +33,7 @@ class Workload:
         self.inputs = {f"{self.name}.in": 4}  # with their partition counts
         self.outputs: dict[str, int] = {}
         self.misplaced: dict[str, set[str]] = {}  # the keys of each topic that may be out of order
-        count = INSTANCES.get(self.name, 2)
+        count = plan.instance_count(self.name)
         self.instances = [self.instance(f"{self.name}-{number + 1}") for number in range(count)]
 
     def instance(self, name: str) -> Service:
@@ -137,6 +137,8 @@ class Pipeline(Workload):
             "pipeline",
             self.plan.pipeline,
             *self.servers.options,
+            "--http",
+            0,
             *(word for name, value in settings.items() for word in ("--config", f"{name}={value}")),
         ]
 
@@ -158,7 +160,7 @@ class Pipeline(Workload):
 
     def judge(self) -> Iterator[Failure]:
         finishing = self.instances[0]
-        if "group.instance.id" in self.settings and self.instances[1].starts:
+        if "group.instance.id" in self.settings and any(other.starts for other in self.instances[1:]):
             finishing.start()
             time.sleep(60)  # until the other member's session has expired
             finishing.end(signal.SIGTERM)
