@@ -24,6 +24,16 @@ START_SECONDS = 22  # a new instance counts as stalled after 20, and looks every
 COMMIT_SECONDS_MAX = 2  # a backlog stretches the commit interval
 SEND_SECONDS_MAX = 15  # without faults
 MESSAGE = re.compile(r"^(?:DEBUG|INFO |WARN |ERROR|EVENT) (\d{4}\S+)")
+# A generated pipeline can be unusual, and its input has late records and ends within a window.
+EXPECTED_FINDINGS = ("topologyWarning", "recordsDropped", "windowHeld")
+
+
+def is_status_clean(deployment: Deployment, *options: str) -> bool:
+    done = deployment.servers.run("-o", "json", "status", *options)
+    if done.returncode != 1 or not done.stdout:
+        return done.returncode == 0
+    findings = json.loads(done.stdout)["findings"]
+    return all(one["severity"] == "notice" or one["kind"] in EXPECTED_FINDINGS for one in findings)
 
 
 def offsets_after_next_commit(workload: Workload) -> set[tuple[str, int, int]]:
@@ -48,7 +58,7 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
             if (
                 stalled
                 and all(time.monotonic() - one.started_at > START_SECONDS for one in workload.instances if one.process)
-                and deployment.servers.run("status", *workload.status_options()).returncode == 0
+                and is_status_clean(deployment, *workload.status_options())
                 and stalled & offsets_after_next_commit(workload)
             ):
                 deployment.fail(
@@ -90,7 +100,7 @@ def await_balance(deployment: Deployment, pipeline: Workload) -> None:
 
 
 def await_clean_status(deployment: Deployment) -> None:
-    deployment.wait_until("weir", "weir status has a finding", lambda: deployment.servers.run("status").returncode == 0)
+    deployment.wait_until("weir", "weir status has a finding", lambda: is_status_clean(deployment))
 
 
 def check_calm(deployment: Deployment) -> None:
