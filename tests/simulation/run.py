@@ -7,8 +7,10 @@ import re
 import time
 from pathlib import Path
 
+import balance
 import control
 import misplaced
+import pauses
 from deployment import Deployment
 from events import Events
 from plan import Plan
@@ -22,6 +24,16 @@ START_SECONDS = 22  # a new instance counts as stalled after 20, and looks every
 COMMIT_SECONDS_MAX = 2  # a backlog stretches the commit interval
 SEND_SECONDS_MAX = 15  # without faults
 MESSAGE = re.compile(r"^(?:DEBUG|INFO |WARN |ERROR|EVENT) (\d{4}\S+)")
+# A generated pipeline can be unusual, and its input has late records and ends within a window.
+EXPECTED_FINDINGS = ("topologyWarning", "recordsDropped", "windowHeld")
+
+
+def is_status_clean(deployment: Deployment, *options: str) -> bool:
+    done = deployment.servers.run("-o", "json", "status", *options)
+    if done.returncode != 1 or not done.stdout:
+        return done.returncode == 0
+    findings = json.loads(done.stdout)["findings"]
+    return all(one["severity"] == "notice" or one["kind"] in EXPECTED_FINDINGS for one in findings)
 
 
 def offsets_after_next_commit(workload: Workload) -> set[tuple[str, int, int]]:
@@ -46,7 +58,7 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
             if (
                 stalled
                 and all(time.monotonic() - one.started_at > START_SECONDS for one in workload.instances if one.process)
-                and deployment.servers.run("status", *workload.status_options()).returncode == 0
+                and is_status_clean(deployment, *workload.status_options())
                 and stalled & offsets_after_next_commit(workload)
             ):
                 deployment.fail(
@@ -55,8 +67,40 @@ def watch_status(deployment: Deployment, workload: Workload) -> None:
                 return
 
 
+def watch_pauses(deployment: Deployment, pipeline: Workload) -> None:
+    """While an instance runs, each record of an input or a repartition topic must be committed within the bound."""
+    judge, is_idle = pauses.Judge(), False
+    while True:
+        time.sleep(pauses.sample_seconds(deployment.plan))
+        running = frozenset(one.incarnation for one in pipeline.instances if one.process)
+        if not running or (is_idle and not deployment.has_traffic and pipeline.feeder.is_idle()):
+            continue
+        with deployment.has_no_commands:
+            began, rows = time.monotonic(), pipeline.offsets()
+        running &= {one.incarnation for one in pipeline.instances if one.process}
+        is_idle = not any(row["lag"] for row in rows)
+        started = frozenset(one.incarnation for one in pipeline.instances if one.starts)
+        is_static = "group.instance.id" in pipeline.settings
+        if is_static and running != started:  # its tasks wait for its return
+            running = frozenset()
+        layout = (started if is_static else None, tuple(pipeline.inputs.values()))
+        sample = pauses.Sample(began, time.monotonic(), running, layout, rows)
+        if text := judge.add(sample, pauses.bound(deployment.plan, rows)):
+            deployment.fail("pause", pipeline.name, text)
+            return
+
+
+def await_balance(deployment: Deployment, pipeline: Workload) -> None:
+    deadline = time.monotonic() + balance.CONVERGE_SECONDS_MAX
+    while text := balance.imbalance({one.name: balance.snapshot_of(one) for one in pipeline.instances if one.process}):
+        if time.monotonic() > deadline:
+            deployment.fail("balance", pipeline.name, f"{balance.CONVERGE_SECONDS_MAX} s after the input, {text}")
+            return
+        deployment.sleep(1)
+
+
 def await_clean_status(deployment: Deployment) -> None:
-    deployment.wait_until("weir", "weir status has a finding", lambda: deployment.servers.run("status").returncode == 0)
+    deployment.wait_until("weir", "weir status has a finding", lambda: is_status_clean(deployment))
 
 
 def check_calm(deployment: Deployment) -> None:
@@ -87,6 +131,9 @@ def run(deployment: Deployment) -> None:
     for workload in workloads:
         if workload.groups:
             deployment.in_background(lambda workload=workload: watch_status(deployment, workload))
+    pipeline = deployment.workloads.get("pipeline")
+    if pipeline and (deployment.plan.pause_max or not deployment.plan.has_faults()):
+        deployment.in_background(lambda: watch_pauses(deployment, pipeline))
     Events(deployment).run()
     deployment.sleep(2)
     note("the input ends")
@@ -95,6 +142,8 @@ def run(deployment: Deployment) -> None:
         workload.feed(1)
     deployment.pause_traffic()
     deployment.await_progress()
+    if pipeline:
+        await_balance(deployment, pipeline)
     stop_and_judge(deployment)
 
 
