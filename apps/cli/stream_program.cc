@@ -43,6 +43,8 @@ constexpr auto kDrainTime = std::chrono::seconds(60);
 constexpr auto kLingerTime = std::chrono::seconds(5);
 // For the rebalance that follows when the session of a stopped instance has expired.
 constexpr auto kRebalanceTime = std::chrono::seconds(10);
+// An instance that stops while a shared directory changes its holder stays listed for three seconds.
+constexpr auto kQuietWaitMax = std::chrono::seconds(4);
 constexpr std::size_t kRowsOnTerminal = 20;
 constexpr const char* kMemorySetting = "weir.memory.max.bytes";
 
@@ -468,14 +470,15 @@ class Run {
       return false;
     }
     const MonotonicTime now = system_clock().monotonic();
-    if (!alone_by_) {
-      const Duration wait_max =
-          std::chrono::milliseconds(app.options().session_timeout_ms) + kRebalanceTime;
-      alone_by_ = now + wait_max;
+    const MonotonicTime began = waits_since_.value_or(now);
+    waits_since_ = began;
+    const Duration wait_max =
+        std::chrono::milliseconds(app.options().session_timeout_ms) + kRebalanceTime;
+    if (now - began >= kQuietWaitMax && !std::exchange(has_announced_wait_, true)) {
       WEIR_WARN("--finish waits up to {} seconds for other instances to leave application={}",
                 wait_max / std::chrono::seconds(1), options_.application_id);
     }
-    return now < *alone_by_;
+    return now - began < wait_max;
   }
 
   std::optional<std::size_t> rows() const {
@@ -497,7 +500,8 @@ class Run {
   const StreamOptions& options_;
   std::vector<std::string> inputs_;
   LogWait start_;
-  std::optional<MonotonicTime> alone_by_;
+  std::optional<MonotonicTime> waits_since_;  // for other instances
+  bool has_announced_wait_ = false;
   std::unique_ptr<log::StoredLog> stored_;
   StoredLosses losses_;
   std::unique_ptr<LogHandle> log_;
