@@ -154,7 +154,7 @@ std::vector<RecordedState> AppCore::states() const {
 
 bool AppCore::update(const std::function<bool(Supervisor&)>& change) {
   AppState before = AppState::kCreated;
-  AppState after = before;
+  AppState after = AppState::kCreated;
   {
     const MutexLock lock(mutex_);
     before = supervisor_.state();

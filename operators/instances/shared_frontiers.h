@@ -19,7 +19,7 @@ class SharedFrontiers {
  public:
   struct Heard {
     FrontierReport report;
-    MonotonicTime at;
+    MonotonicTime at = {};
   };
 
   void clear() { *this = {}; }

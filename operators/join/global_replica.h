@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
@@ -22,7 +23,7 @@ class GlobalReplica {
   // Borrows everything.
   GlobalReplica(const PlanGlobalTable& table, const AppOptions& options, Backend& log,
                 Environment environment)
-      : table_(table), options_(options), log_(log), environment_(environment) {}
+      : table_(table), options_(options), log_(log), environment_(std::move(environment)) {}
 
   // Opens the store and blocks until it has reached the current end of the topic. `database` is
   // null in store mode `memory`. Errors: kUnknownTopic, kTimedOut, those of poll().

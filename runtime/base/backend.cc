@@ -17,11 +17,13 @@ Status Admin::delete_partition_records(
     std::span<const std::pair<TopicPartition, Offset>> partitions) {
   Status first;
   for (const auto& [partition, before] : partitions) {
-    Status deleted = delete_records(partition, before);
-    if (!deleted.ok() && is_retriable(deleted.error().code())) {
-      return deleted;  // during an outage, each further partition would take a whole timeout
+    const Status deleted = delete_records(partition, before);
+    if (first.ok()) {
+      first = deleted;
     }
-    first = first.ok() ? std::move(deleted) : std::move(first);
+    if (!deleted.ok() && is_retriable(deleted.error().code())) {
+      break;  // during an outage, each further partition would take a whole timeout
+    }
   }
   return first;
 }
