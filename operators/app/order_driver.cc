@@ -309,8 +309,8 @@ Stamp OrderDriver::listen(Part& part, std::span<Task* const> tasks) {
   }
   part.turn = std::min(turn, part.awaited->second + kUncoveredWaitMax);
   part.outcome.wait = latest->report.wait;
-  return latest->at > std::exchange(*part.listens_since, now) ? latest->report.frontier
-                                                              : kUnstamped;
+  return latest->at >= std::exchange(*part.listens_since, now) ? latest->report.frontier
+                                                               : kUnstamped;
 }
 
 Status OrderDriver::pass(Part& part) {

@@ -36,7 +36,7 @@ class BootstrapServer(Case):
 
     def test_an_unreachable_broker_is_one_error(self):
         self.file.write_text("default.api.timeout.ms=300\n")
-        for program, *arguments in (("weir", "topic", "list"), ("word_count",), ("chat_sessions",)):
+        for program, *arguments in (("weir", "topic", "list"), ("word_count", "--until-end"), ("chat_sessions",)):
             self.assert_fails(4, self.address, program=program, arguments=arguments)
             self.assertEqual(len(self.stderr.splitlines()), 1, self.stderr)
 

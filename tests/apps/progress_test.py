@@ -16,7 +16,7 @@ from support import BIN, Case
 
 SERVER = "127.0.0.1:9091"
 METRICS = "127.0.0.1:9101"
-SESSION_TIMEOUT = 45  # the default
+SESSION_TIMEOUT = 45  # longer than the default, so that a wait for a dead member counts as a stall
 GROUPS = {"pipeline": "counter", "sessions": "bots-lanes"}
 INPUTS = {"pipeline": "t", "sessions": "bots.in"}
 
@@ -31,6 +31,8 @@ def page(address, path):
 
 
 class Deployment(Case):
+    settings = ()
+
     def setUp(self):
         super().setUp()
         self.starts = 0
@@ -55,12 +57,13 @@ class Deployment(Case):
     def start(self, kind, state):
         state = Path(self.folder, kind, state)
         if kind == "pipeline":
+            options = [word for setting in self.settings for word in ("--config", setting)]
             process = self.spawn(
                 "word_count", "--bootstrap-server", SERVER, "--application-id", GROUPS[kind], "--input", "t",
-                "--state-dir", state, "--http", "0",
+                "--state-dir", state, "--http", "0", *options,
             )  # fmt: skip
         else:
-            settings = ("kind=processor", "application.id=bots", f"state.dir={state}")
+            settings = ("kind=processor", "application.id=bots", f"state.dir={state}", *self.settings)
             process = self.spawn("session_program", SERVER, self.folder, str(self.starts), *settings)
         time.sleep(2)
         announced = state / GROUPS[kind] / "http.address" if kind == "pipeline" else process.log
@@ -114,6 +117,8 @@ class Restarts(Deployment):
 
 
 class Stalls(Deployment):
+    settings = (f"session.timeout.ms={SESSION_TIMEOUT * 1000}",)
+
     def test_a_wait_for_a_dead_member_fails_health_and_is_critical(self):
         for kind in GROUPS:
             with self.subTest(kind):

@@ -2,14 +2,21 @@
 
 #include <weir/runtime/logger.h>
 
+#include <algorithm>
+
 namespace weir::log::kafka {
 namespace {
 
-constexpr int kRenewalsPerTerm = 8;
 constexpr Duration kMembershipBackoff = std::chrono::milliseconds(100);
 // Of a request with its retries. A late response is safe, because the term counts from the request.
 constexpr Duration kMembershipTimeoutMin = std::chrono::seconds(7);
 constexpr Duration kMembershipTimeoutMax = std::chrono::minutes(1);
+
+// An eighth of the term, or up to five seconds if that leaves enough time for the response.
+Duration renewal_interval(Duration term) {
+  constexpr Duration kResponseTime = std::chrono::milliseconds(3500);
+  return std::max(term / 8, std::min<Duration>(std::chrono::seconds(5), term - kResponseTime));
+}
 
 }  // namespace
 
@@ -53,7 +60,7 @@ std::optional<std::string> MembershipWatch::await_turn() {
       changed_.wait(mutex_);
       continue;
     }
-    const Duration until_renewal = lease_.remaining() - (term_ - term_ / kRenewalsPerTerm);
+    const Duration until_renewal = lease_.remaining() - (term_ - renewal_interval(term_));
     const Duration wait = std::max(until_renewal, backoff_.left());
     if (wait <= Duration::zero()) {
       return member_id_;
