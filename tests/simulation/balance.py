@@ -26,7 +26,10 @@ def snapshot_of(instance: Service) -> Snapshot | None:
 
 
 def imbalance(snapshots: dict[str, Snapshot | None]) -> str | None:
-    """Nothing if each task runs once, and the threads' counts of each stage differ by at most one."""
+    """Nothing if each task runs once, and the threads' counts of each stage differ by at most one.
+
+    The only instance of an application follows its group, whose assignor does not know the stages.
+    """
     threads: dict[str, list[dict[str, Any]]] = {}
     wanted: dict[int, int] = {}
     for name, snapshot in snapshots.items():
@@ -43,6 +46,7 @@ def imbalance(snapshots: dict[str, Snapshot | None]) -> str | None:
         }
         runs = collections.Counter(task for tasks in owned.values() for task in tasks)
         sizes = [len(tasks) for tasks in owned.values()]
-        if list(runs.values()) != [1] * count or max(sizes, default=0) - min(sizes, default=0) > 1:
+        is_uneven = len(snapshots) > 1 and max(sizes, default=0) - min(sizes, default=0) > 1
+        if list(runs.values()) != [1] * count or is_uneven:
             return f"the {count} tasks of sub-topology {stage} are spread as {owned}"
     return None
