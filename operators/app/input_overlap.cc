@@ -144,13 +144,12 @@ class OverlapCheck {
                 InputTimes& times) {
     const RecordProbe probe = source.factory->timestamp_extractor() ? source.probe : RecordProbe();
     const auto visit = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
-      Result<Timestamp> time = record.timestamp;
+      Result<ExactTime> time = ExactTime{record.timestamp};
       if (probe) {
-        time = record.value.is_null() ? Result<Timestamp>(kNoTimestamp)
-                                      : probe(record, partition, &serdes_);
+        time = record.value.is_null() ? ExactTime() : probe(record, partition, &serdes_);
       }
-      if (time.ok() && *time >= 0) {
-        times.add({*time, *time});
+      if (time.ok() && time->timestamp >= 0) {
+        times.add({time->timestamp, time->timestamp});
       }
       return record.offset.value() + 1 < from.value() + kSampledOffsets;
     };

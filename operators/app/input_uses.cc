@@ -1,5 +1,7 @@
 #include "operators/app/input_uses.h"
 
+#include "operators/plan/record_path.h"
+
 #include <weir/operators/lanes.h>
 
 #include <algorithm>
@@ -9,22 +11,6 @@
 
 namespace weir::internal {
 namespace {
-
-// The nodes that receive the node's records, also through a topic, or that read its stores.
-std::vector<NodeId> nodes_fed_by(const Plan& plan, const PlanNode& node) {
-  std::vector<NodeId> fed = node.children;
-  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
-    const PlanNode& other = plan.nodes[id];
-    const bool reads_topic =
-        node.kind == NodeKind::kSink && other.kind == NodeKind::kSource &&
-        std::ranges::find_first_of(node.topics, other.topics) != node.topics.end();
-    if (reads_topic ||
-        std::ranges::find_first_of(node.stores, other.read_stores) != node.stores.end()) {
-      fed.push_back(id);
-    }
-  }
-  return fed;
-}
 
 std::vector<std::string> states_of_node(const PlanNode& node) {
   const bool has_session_state = node.lanes != nullptr && !node.lanes->state_serde.empty();

@@ -1,5 +1,6 @@
 #include "operators/app/plan_warnings.h"
 
+#include "operators/plan/record_path.h"
 #include "operators/window/suppress_plan.h"
 
 #include <weir/operators/internal/window_node.h>
@@ -46,11 +47,6 @@ bool receives_updates(const Plan& plan, const PlanNode& node, std::set<NodeId>& 
     return !input.takes_events && !input.is_keyed_function && visited.insert(id).second &&
            receives_updates(plan, input, visited);
   });
-}
-
-std::string operator_text(const PlanNode& node) {
-  return node.stores.empty() ? fmt::format("operator '{}'", node.name)
-                             : fmt::format("the operator with store '{}'", node.stores.front());
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "operators/plan/plan.h"
 #include "operators/task/order_plan.h"
+#include "operators/task/time_uses.h"
 #include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/user_topics.h>
@@ -45,6 +46,9 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
     known.is_table = known.is_table && topic.is_table;
+    if (!is_sink && !node.loads_first && known.time_user.empty()) {
+      known.time_user = time_users_of(plan, node).any;
+    }
   }
 }
 
@@ -61,14 +65,14 @@ void add_timer_stores(const Plan& plan, const PlanNode& node, UserTopics& topics
 
 RecordProbe global_table_probe(SerdeFactory values) {
   return [values](const RecordView& record, const TopicPartition& partition,
-                  const SerdeEnvironment* serdes) -> Result<Timestamp> {
+                  const SerdeEnvironment* serdes) -> Result<ExactTime> {
     SerdeContexts contexts(serdes);
     const std::unique_ptr<ErasedSerde> serde = values();
     SerdeContext* const context = serde->has_context()
                                       ? &contexts.find(partition.topic, RecordSide::kValue, nullptr)
                                       : nullptr;
     WEIR_TRY(serde->read(record.value.view(), context).status());
-    return record.timestamp;
+    return ExactTime{record.timestamp};
   };
 }
 

@@ -36,6 +36,7 @@ inline JoinKey join_key_of(const ErasedRecord& record, ErasedSerde& serde, const
 inline Flow result_flow(const Flow& cause, const JoinKey& key, Timestamp timestamp) {
   Flow flow = cause;
   flow.record.timestamp = timestamp;
+  flow.record.exact = {};
   flow.key_bytes = key.bytes;
   flow.has_key_bytes = key.object != nullptr;
   return flow;

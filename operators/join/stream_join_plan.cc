@@ -52,6 +52,7 @@ class StreamJoinPlan {
         parents, planner_.next_name("KSTREAM-MERGE-", "-merge"), stream_join_factory(spec_));
     planner_.node(join).join_inputs = inputs;
     planner_.node(join).takes_events = true;
+    planner_.node(join).measures_time = true;
     if (spec_.emit_interval_ms > 0 && !spec_.unmatched_store.empty()) {
       planner_.node(join).warning =
           "emit_interval follows the wall clock, so a replay can release other records without a "

@@ -159,17 +159,15 @@ class GraceJoin final : public StreamTableJoin {
   }
 
   Timestamp closing_time() override {
-    const Result<Timestamp> latest = buffer_.latest_timestamp();
+    const Result<Timestamp> latest = buffer_.latest_due();
     check(latest.status());
     return latest.ok() && *latest != kNoTimestamp ? add_or_max(*latest, grace_ms_) : kNoTimestamp;
   }
 
-  Timestamp next_release_time() override {
-    return add_or_max(buffer_.earliest_timestamp(), grace_ms_);
-  }
+  Timestamp next_release_time() override { return add_or_max(buffer_.earliest_due(), grace_ms_); }
 
   OperatorClock clock() override {
-    const Result<Timestamp> first = buffer_.first_timestamp();
+    const Result<Timestamp> first = buffer_.first_due();
     return {.kind = "join",
             .time = time_,
             .closes_at = first.ok() && *first >= 0 ? add_or_max(*first, grace_ms_) : kNoTimestamp,
@@ -192,7 +190,8 @@ class GraceJoin final : public StreamTableJoin {
       return join(key, value, flow);
     }
     bounds_.make_room();
-    WEIR_TRY(buffer_.add(key.bytes, buffered_value_->write(value), flow.record));
+    WEIR_TRY(buffer_.add(key.bytes, buffered_value_->write(value), flow.record,
+                         GraceBuffer::Rank::kNone));
     return release_.is_paused() ? Status() : release(flow);
   }
 

@@ -1,67 +1,28 @@
-#include "operators/join/grace_buffer.h"
-#include "operators/join/join_operator.h"
+#include "operators/join/holding_operator.h"
 #include "operators/join/join_planner.h"
-#include "operators/task/release_pauses.h"
-#include "operators/task/time_plan.h"
 
 #include <weir/operators/internal/time_order.h>
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
-// The operator that holds records for a grace period and releases them by timestamp.
+// The operator that holds records for a grace period and releases them by event time.
 
 namespace weir::internal {
 namespace {
 
-class TimeOrder final : public JoinOperator {
+class TimeOrder final : public HoldingOperator {
  public:
   TimeOrder(const TimeOrderSpec& spec, const NodeSlot& slot, Wiring& wiring)
-      : JoinOperator(slot, wiring),
-        store_name_(slot.stores.front()),
+      : HoldingOperator({"suppress", spec.grace_ms, GraceBuffer::Rank::kFraction, spec.types}, slot,
+                        wiring),
         grace_ms_(spec.grace_ms),
-        bounds_(store_bounds_of(wiring)),
-        release_(release_pauses_of(wiring).declare(
-            slot, store_name_,
-            [this](ByteView /*cursor*/, Flow& cause) { check(release(cause)); })),
-        released_(wiring.operator_time(store_name_)),
-        buffer_(wiring.store(store_name_).store(), wiring.operator_time(slot.stores.front() + "#")),
         late_records_(spec.late_topic.has_value() ? &wiring.sink(*spec.late_topic) : nullptr),
-        outlet_(spec.create_outlet(slot, wiring)),
-        key_(spec.types.key()),
-        value_(spec.types.value()) {
+        outlet_(spec.create_outlet(slot, wiring)) {
     subscribe(spec.types, wiring.emitter(slot.parents.front()),
               [this](const ErasedRecord& record, Flow& flow) { return receive(record, flow); });
   }
 
-  void advance_time(Timestamp time, Flow& flow) override {
-    release_.finish();
-    released_ = std::max(released_, time - grace_ms_);
-    check(release(flow));
-  }
-
-  Timestamp closing_time() override { return due_time(buffer_.latest_timestamp()); }
-  Timestamp next_release_time() override {
-    return add_or_max(buffer_.earliest_timestamp(), grace_ms_);
-  }
-
-  OperatorClock clock() override {
-    return {.kind = "suppress",
-            .time = released_ < 0 ? kNoTimestamp : add_or_max(released_, grace_ms_),
-            .closes_at = due_time(buffer_.first_timestamp()),
-            .close_rule = "oldest buffered record plus grace",
-            .grace_ms = grace_ms_,
-            .withholds_results = true,
-            .stores = {store_name_}};
-  }
-
  private:
-  Timestamp due_time(const Result<Timestamp>& held) {
-    check(held.status());
-    return held.ok() && *held >= 0 ? add_or_max(*held, grace_ms_) : kNoTimestamp;
-  }
-
   Status receive(const ErasedRecord& record, Flow& flow) {
     if (record.key == nullptr) {
       return drop(DropReason::kNullKey, flow);
@@ -69,58 +30,24 @@ class TimeOrder final : public JoinOperator {
     if (site_.task.refuses_time(flow, store_name_)) {
       return {};
     }
-    const Timestamp time = flow.record.timestamp;
-    // Any later record sorts after those that are due, and the paused release reaches it in time.
-    if (time <= released_) {
-      release_.finish();
+    if (!is_late(flow)) {
+      return hold(record, flow);
     }
-    if (time < released_) {
-      site_.task.late_records().add(
-          {LateKind::kOrder, store_name_, add_or_max(released_ - time, grace_ms_), grace_ms_});
-      if (late_records_ != nullptr) {
-        outlet_->write(record, site_, *late_records_, flow);
-      }
-      return drop(DropReason::kLate, flow);
+    report_late(LateKind::kOrder, flow, grace_ms_);
+    if (late_records_ != nullptr) {
+      outlet_->write(record, site_, *late_records_, flow);
     }
-    released_ = std::max(released_, time - grace_ms_);
-    bounds_.make_room();
-    WEIR_TRY(buffer_.add(join_key_of(record, *key_, flow).bytes,
-                         record.value == nullptr ? NullableBytes() : value_->write(record.value),
-                         flow.record));
-    return release_.is_paused() ? Status() : release(flow);
+    return drop(DropReason::kLate, flow);
   }
 
-  Status release(const Flow& cause) {
-    release_.begin();
-    return buffer_.release(
-        released_, cause, [&] { return release_.should_pause() && release_.pause(cause); },
-        [&](Flow& flow) {
-          run(flow, [&] { return forward(*flow.source, flow); });
-          return site_.task.status();
-        });
-  }
-
-  Status forward(const RecordView& held, Flow& flow) {
-    ErasedRecord record;
-    WEIR_TRY_ASSIGN(record.key, key_->read(held.key.view()));
-    if (!held.value.is_null()) {
-      WEIR_TRY_ASSIGN(record.value, value_->read(held.value.view()));
-    }
+  Status on_release(const ErasedRecord& record, Flow& flow) override {
     outlet_->forward(record, flow);
     return {};
   }
 
-  std::string_view store_name_;
   std::int64_t grace_ms_;
-  StoreBounds& bounds_;
-  Release& release_;
-  // Earlier records are late. Unlike the operator's time, it stays valid if the grace period changes.
-  Timestamp& released_;
-  GraceBuffer buffer_;
   SinkBuffer* late_records_;  // null without a topic for them
   std::unique_ptr<TimeOrderOutlet> outlet_;
-  std::unique_ptr<ErasedSerde> key_;
-  std::unique_ptr<ErasedSerde> value_;
 };
 
 }  // namespace

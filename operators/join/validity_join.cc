@@ -289,6 +289,7 @@ Handle add_validity_join(const JoinInput& left, const JoinInput& right, const Jo
   const NodeId join = planner.builder().add_node(
       sides, name, std::make_shared<JoinFactory<ValidityJoin, ValidityJoinSpec>>(spec));
   planner.node(join).join_inputs = inputs;
+  planner.node(join).measures_time = spec.is_bounded();
   StoreDeclaration rows = left.rows;
   rows.layout.value = compose_layout("either", {rows.layout.value, right.rows.layout.value});
   add_validity_stores(planner, join, name, spec, rows);

@@ -58,11 +58,12 @@ struct PlanNode {
   bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source
   bool follows_key_change = false;   // a processor with stores whose input was not repartitioned
   bool is_keyed_function = false;    // GroupedStream::process()
-  bool orders_records = false;       // GroupedStream::in_time_order()
-  bool limits_rate = false;          // suppress() until a time limit
-  bool takes_events = false;         // it aggregates or joins each record as a new event
-  bool maps_values = false;          // it forwards one record with the same key for each input
-  std::string warning;               // logged when the application starts
+  bool orders_records = false;       // GroupedStream::in_time_order() or join_asof()
+  bool measures_time = false;  // it compares the timestamps of records, without being a window
+  bool limits_rate = false;    // suppress() until a time limit
+  bool takes_events = false;   // it aggregates or joins each record as a new event
+  bool maps_values = false;    // it forwards one record with the same key for each input
+  std::string warning;         // logged when the application starts
 
   // Tables.
   bool forwards_changes = false;    // to_stream() or emit_on_change()

@@ -2,6 +2,8 @@
 
 #include <weir/operators/internal/handover_node.h>
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -28,6 +30,21 @@ std::vector<bool> nodes_from(const Plan& plan, NodeId node) {
     }
   }
   return is_reached;
+}
+
+std::vector<NodeId> nodes_fed_by(const Plan& plan, const PlanNode& node) {
+  std::vector<NodeId> fed = node.children;
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    const PlanNode& other = plan.nodes[id];
+    const bool reads_topic =
+        node.kind == NodeKind::kSink && other.kind == NodeKind::kSource &&
+        std::ranges::find_first_of(node.topics, other.topics) != node.topics.end();
+    if (reads_topic ||
+        std::ranges::find_first_of(node.stores, other.read_stores) != node.stores.end()) {
+      fed.push_back(id);
+    }
+  }
+  return fed;
 }
 
 bool is_only_counted(const Plan& plan, const PlanNode& source) {
@@ -102,6 +119,11 @@ std::vector<NodeId> upstream_of(const Plan& plan, NodeId id) {
     }
   }
   return found;
+}
+
+std::string operator_text(const PlanNode& node) {
+  return node.stores.empty() ? fmt::format("operator '{}'", node.name)
+                             : fmt::format("the operator with store '{}'", node.stores.front());
 }
 
 }  // namespace weir::internal

@@ -20,4 +20,10 @@ bool is_only_counted(const Plan& plan, const PlanNode& source);
 // Whether the records of `node` are merged or joined with others, or share a store with them.
 bool meets_other_input(const Plan& plan, NodeId node);
 
+// The nodes that receive the node's records, also through a topic, or that read its stores.
+std::vector<NodeId> nodes_fed_by(const Plan& plan, const PlanNode& node);
+
+// Names an operator in a message.
+std::string operator_text(const PlanNode& node);
+
 }  // namespace weir::internal

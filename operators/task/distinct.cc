@@ -90,6 +90,7 @@ Handle plan_distinct(const Handle& parent, const StoreDeclaration& store, std::i
   }
   const NodeId node = builder.add_processor("KSTREAM-DISTINCT-", {parent.node}, std::move(factory));
   builder.add_store(node, std::string(store.name), store, false);
+  builder.plan().nodes[node].measures_time = true;
   builder.plan().stores.back().is_keyed_by_record = is_by_key;
   builder.plan().stores.back().has_paired_keys = !is_by_key;
   return {parent.plan, node};

@@ -4,6 +4,7 @@
 #include "operators/task/release_pauses.h"
 
 #include <weir/operators/internal/processor_stores.h>
+#include <weir/operators/internal/timer_time.h>
 
 #include <fmt/format.h>
 
@@ -114,6 +115,8 @@ void ProcessorTimers::set(std::size_t index, ByteView key, Timestamp time) {
   Store& store = stores_[index];
   // The requests of lanes have the timestamp 0.
   const Timestamp cause = core_.time();
+  check_timer_distance(time,
+                       core_.flow() != nullptr && core_.flow()->source != nullptr ? cause : 0);
   if (store.time != nullptr && time <= *store.time && cause > 0 && cause < time &&
       firing_store_ == nullptr) {
     core_.site().task.late_records().add({LateKind::kTimer, store.name, *store.time - time, 0});

@@ -1,3 +1,4 @@
+#include "operators/task/input_fractions.h"
 #include "operators/task/refused_timestamp.h"
 #include "operators/task/stamper.h"
 
@@ -68,11 +69,16 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
         timestamp, headers, flow);
     return;
   }
+  std::uint32_t header_count = headers.count();
+  if (const ExactTime time = flow.record.exact.at(timestamp);
+      time.nanos != 0 && carries_fractions_) {
+    append_fraction_header(time.nanos, bytes_);
+    ++header_count;
+  }
   // Headers are copied: those of a cached result do not outlive its flush.
   if (!headers.empty()) {
     bytes_.append(headers.encoded());
   }
-  std::uint32_t header_count = headers.count();
   if (stamper_ != nullptr && stamper_->append_header(timestamp, bytes_)) {
     ++header_count;
     stamper_->count(bytes_.size() - mark.begin);

@@ -115,6 +115,7 @@ void add_table_ttl(const Handle& table, std::chrono::milliseconds ttl) {
   const NodeId node =
       builder.add_node({table.node}, name, std::make_shared<TableTtlFactory>(ttl.count()));
   plan.nodes[node].stores.push_back(store);
+  plan.nodes[node].measures_time = true;
 }
 
 }  // namespace weir::internal

@@ -177,6 +177,7 @@ Status Task::build() {
     if (plan.is_repartition_topic(topic)) {
       sink->set_internal();
     }
+    sink->set_carries_fractions(carries_fractions(plan, topic));
     sinks_.emplace(topic, std::move(sink));
   }
   dynamic_sinks_ = std::make_unique<DynamicSinks>(*parts_.sink, context_, parts_.sink_records_max);
@@ -344,8 +345,12 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
                                {is_checked ? -1 : parts_.timestamp_after_max_ms,
                                 context_.future().ahead_max_ms(), node.loads_first},
                                partition_time);
-  readers_.push_back(
-      {&*source, std::move(entry), std::move(timestamps), is_unread && sibling == 0});
+  InputFractions fractions(
+      is_checked ? InputFractions::Origin::kHeader : InputFractions::Origin::kFunction,
+      {*parts_.plan, source->id, parts_.warnings,
+       readers_.empty() ? nullptr : &readers_.front().fractions.warnings()});
+  readers_.push_back({&*source, std::move(entry), std::move(timestamps), std::move(fractions),
+                      is_unread && sibling == 0});
   const std::size_t index = fifos_.add_partition(
       partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp);
   if (sibling != 0) {
@@ -395,7 +400,8 @@ void Task::admit(std::size_t index) {
     context.partition = inputs_[index].partition;
     const auto records = reader.staged.front(takes_all ? SIZE_MAX : kAdmittedRecordsMax);
     Status outage;
-    const std::size_t count = reader.timestamps.assign(records, context, *parts_.clock, outage);
+    const std::size_t count =
+        reader.timestamps.assign(records, context, *parts_.clock, reader.fractions, outage);
     const Offset stopped_at = outage.ok() ? kNoOffset : records[count].offset;
     enqueue(index, reader.staged.take(count));
     if (!outage.ok()) {

@@ -226,6 +226,7 @@ class Task final : private ProcessorHost {
     const Source* source;
     std::unique_ptr<SourceEntry> own_entry;  // null if the source's serves all its inputs
     TimestampAssigner timestamps;
+    InputFractions fractions;
     bool is_unread = false;  // no record of the partition has ever been processed
     StagedRecords staged = {};
   };

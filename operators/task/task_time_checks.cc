@@ -31,6 +31,7 @@ std::size_t Task::consume(const PartitionGroup::Run& run, Flow& flow) {
   Reader& reader = readers_[run.partition];
   SourceEntry& entry = reader.own_entry ? *reader.own_entry : *reader.source->entry;
   flow.is_untimed = is_untimed(run);
+  flow.fractions = reader.fractions.is_needed() ? &reader.fractions : nullptr;
   if (const std::size_t timed = records_with_own_time(run, flow); timed > 0) [[likely]] {
     entry.consume(run.records.first(timed), flow, progress_);
     return timed;

@@ -14,7 +14,8 @@ TimestampAssigner::TimestampAssigner(SourceEntry* extractor, const Options& opti
     : extractor_(extractor), options_(options), partition_time_(partition_time) {}
 
 std::size_t TimestampAssigner::assign(std::span<RecordView> records, RecordContext context,
-                                      const Clock& clock, Status& outage) {
+                                      const Clock& clock, InputFractions& fractions,
+                                      Status& outage) {
   const Timestamp now = clock.now();
   const Timestamp accepted_max =
       options_.refused_ahead_ms < 0 ? INT64_MAX : add_or_max(now, options_.refused_ahead_ms);
@@ -33,10 +34,13 @@ std::size_t TimestampAssigner::assign(std::span<RecordView> records, RecordConte
       context.stream_time = partition_time_;
       try {
         time = neutral;
-        if (Status read = extractor_->extract_time(record, context, time); !read.ok()) {
+        ExactTime extracted{neutral};
+        if (Status read = extractor_->extract_time(record, context, extracted); !read.ok()) {
           outage = std::move(read);
           return static_cast<std::size_t>(&record - records.data());
         }
+        time = extracted.timestamp;
+        fractions.add(record.offset, extracted);
       } catch (...) {
         exception = std::current_exception();
       }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "operators/task/input_fractions.h"
+
 #include <weir/operators/internal/flow.h>
 #include <weir/runtime/clock.h>
 
@@ -32,7 +34,7 @@ class TimestampAssigner {
   // `context` names the topic and partition. Returns the number of records before the first one
   // that meets a serde outage, which is then stored in `outage`.
   std::size_t assign(std::span<RecordView> records, RecordContext context, const Clock& clock,
-                     Status& outage);
+                     InputFractions& fractions, Status& outage);
   // The queued records were discarded.
   void forget_records();
   // The number of records before the first one that is queued with a substitute time.

@@ -1,5 +1,6 @@
 #include "operators/upgrade/row_attribution.h"
 
+#include "operators/join/grace_buffer.h"
 #include "operators/plan/record_path.h"
 
 #include <weir/state/row_key.h>
@@ -79,6 +80,7 @@ void attribute_join_rows(const PlanStore& store, RowAttribution& rows) {
   if (store.is_buffer) {
     rows.key.prefix = kTimeAndFlag;
     rows.key.suffix = sizeof(std::int32_t);
+    rows.key.may_have_rank = true;
   } else if (store.name.ends_with("-join-records")) {
     rows.key.suffix = 1 + sizeof(std::uint32_t);
   } else if (store.layout.value.starts_with("join<either<") &&
@@ -96,6 +98,7 @@ NullableBytes RecordKeyPlace::find_in(ByteView key) const {
     return {};
   }
   key = key.substr(prefix, key.size() - prefix - suffix);
+  key = may_have_rank ? without_buffer_rank(key) : key;
   if (is_first_of_pair) {
     const Result<NullableBytes> first = take_element(key);
     if (!first.ok() || first->is_null()) {

@@ -142,6 +142,11 @@ MergedState merge_present(const StateColumn& column, ByteView state, ByteView ot
   return merge_orders(column, state, other, out);
 }
 
+std::int32_t order_within_millisecond(RecordOrder order) {
+  constexpr std::int32_t kTasks = 2048;  // what an int32 leaves beside the fraction
+  return (order.time.nanos * kTasks) + std::min(order.task, kTasks - 1);
+}
+
 void append_present(const StateColumn& column, const ColumnSample& sample, RecordOrder order,
                     std::string& out) {
   if (!std::isfinite(sample.value) || !std::isfinite(sample.weight)) {
@@ -161,8 +166,8 @@ void append_present(const StateColumn& column, const ColumnSample& sample, Recor
       break;
     case Statistic::kEarliest:
     case Statistic::kLatest:
-      Serde<Timestamp>::write(order.time, out);
-      Serde<std::int32_t>::write(order.task, out);
+      Serde<Timestamp>::write(order.time.timestamp, out);
+      Serde<std::int32_t>::write(order_within_millisecond(order), out);
   }
 }
 

@@ -211,6 +211,7 @@ void WindowAggregator::forward(const state::TimedRow& row, WindowResult result, 
   if (options_.result_time == ResultTime::kWindowEnd) {
     flow.record.timestamp = shape_.is_aligned() ? result.end - 1 : result.end;
   }
+  flow.record.exact = {};
   flow.has_key_bytes = false;
   const Counter& skipped = site_.task.dropped_counter(DropReason::kProduction);
   const auto skipped_before = skipped.value();

@@ -26,10 +26,14 @@ Result<Timestamp> event_time_of(const RecordView& record, const TopicPartition& 
   if (!topic.has_payload_time) {
     return record.timestamp;
   }
-  const Result<Timestamp> time = record.value.is_null() && !topic.has_timed_tombstones
-                                     ? kNoTimestamp
-                                     : topic.probe(record, partition, &serdes);
-  return time.ok() || is_serde_outage(time.error().code()) ? time : kNoTimestamp;
+  if (record.value.is_null() && !topic.has_timed_tombstones) {
+    return kNoTimestamp;
+  }
+  const Result<internal::ExactTime> time = topic.probe(record, partition, &serdes);
+  if (!time.ok() && is_serde_outage(time.error().code())) {
+    return time.error();
+  }
+  return time.ok() ? time->timestamp : kNoTimestamp;
 }
 
 Result<PartitionCut> find_cut(HistoryLog& history, const TopicPartition& partition, Timestamp time,

@@ -114,8 +114,8 @@ class Columns {
   ///@}
 
   ///@{
-  /// Adds the value of the record with the lowest or the highest timestamp. Of records with equal
-  /// timestamps, the one that arrives first is the earlier.
+  /// Adds the value of the record with the lowest or the highest event time. Of records with equal
+  /// times, the one that arrives first is the earlier.
   template <class T, class Owner, internal::Projection<V> F>
   [[nodiscard]] Columns earliest(T Owner::* member, F value_of) const {
     return add_by_time("earliest", Statistic::kEarliest, member, std::move(value_of));
@@ -252,6 +252,7 @@ class Columns {
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
     added.list_.add_member(member);
+    added.list_.summary.compares_times = true;
     added.list_.add_stateful(
         {{statistic, 0, column},
          [member, column, value_of = std::move(value_of)](const V& value, Row& row) mutable {

@@ -97,6 +97,17 @@ class KeyedContext {
   void set_timer(Timestamp time) { core_.set_timer(time); }
   /// Cancels the key's timer at `time`, if there is one.
   void cancel_timer(Timestamp time) { core_.cancel_timer(time); }
+  ///@{
+  /// Sets or cancels a timer at a point in time, which is rounded down to the millisecond.
+  template <class Unit>
+  void set_timer(std::chrono::sys_time<Unit> time) {
+    set_timer(internal::timer_timestamp(internal::to_exact_time(time)));
+  }
+  template <class Unit>
+  void cancel_timer(std::chrono::sys_time<Unit> time) {
+    cancel_timer(internal::to_exact_time(time).timestamp);
+  }
+  ///@}
   /// Cancels all timers of the key.
   void cancel_timers() { core_.cancel_timers(); }
   /// Returns the wall-clock time, in milliseconds since 1970.
@@ -119,7 +130,7 @@ class KeyedContext {
     core_.apply_timers();
     for (const Record<KOut, VOut>& record : output_) {
       if (!core_.task().failed()) {
-        internal::Flow flow = core_.flow_for(record.timestamp, record.headers.view());
+        internal::Flow flow = core_.flow_for(record.timestamp, record.exact, record.headers.view());
         emitter.forward(&record.key, record.value, flow);
       }
     }

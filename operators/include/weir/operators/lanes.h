@@ -121,8 +121,22 @@ class LaneContext {
   /// twice has no effect.
   ///
   /// Errors: The lanes stop if `in_lanes()` was not given a TimerStore.
-  void set_timer(Timestamp time) { change_timer(internal::set_lane_timer, time); }
+  void set_timer(Timestamp time) {
+    internal::check_timer_distance(time, record_.record.timestamp);
+    change_timer(internal::set_lane_timer, time);
+  }
   void cancel_timer(Timestamp time) { change_timer(internal::cancel_lane_timer, time); }
+  ///@}
+  ///@{
+  /// Sets or cancels a timer at a point in time, which is rounded down to the millisecond.
+  template <class Unit>
+  void set_timer(std::chrono::sys_time<Unit> time) {
+    set_timer(internal::timer_timestamp(internal::to_exact_time(time)));
+  }
+  template <class Unit>
+  void cancel_timer(std::chrono::sys_time<Unit> time) {
+    cancel_timer(internal::to_exact_time(time).timestamp);
+  }
   ///@}
   /// Returns the attempt number, event id, fencing token and position of the input record.
   const SessionRecord& attempt() const { return record_; }
@@ -409,7 +423,8 @@ std::shared_ptr<LanesStage> make_lanes_stage(SessionProcessorOptions options, F 
 template <class G, class K, class Context>
 concept LaneTimerFunction =
     std::copy_constructible<G> &&
-    std::same_as<std::invoke_result_t<const G&, const K&, Timestamp, Context&>, Outcome>;
+    std::same_as<std::invoke_result_t<const G&, const K&, TimerTime<const G, K, Context>, Context&>,
+                 Outcome>;
 
 template <class K, class V, class KOut, class VOut, class State, class F, class G>
 std::shared_ptr<LanesStage> make_timed_lanes_stage(SessionProcessorOptions options, F handler,
@@ -419,7 +434,9 @@ std::shared_ptr<LanesStage> make_timed_lanes_stage(SessionProcessorOptions optio
   SessionHandler fire = typed_session_handler<K, std::string, KOut, VOut, State>(
       [on_timer = std::move(on_timer)](const Record<K, std::string>& timer,
                                        LaneContext<KOut, VOut, State>& lane) {
-        return on_timer(timer.key, timer.timestamp, lane);
+        return on_timer(timer.key,
+                        timer_argument<const G, K, LaneContext<KOut, VOut, State>>(timer.timestamp),
+                        lane);
       },
       LaneTimerUse::kAllowed);
   if (stage->async_handler) {

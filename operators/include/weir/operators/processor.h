@@ -61,6 +61,22 @@ struct Record {
   V value{};                           ///< The value.
   Timestamp timestamp = kNoTimestamp;  ///< The event time, in milliseconds since 1970.
   Headers headers = {};                ///< The headers.
+  /// @cond INTERNAL
+  internal::ExactTime exact = {};
+  /// @endcond
+
+  /// Returns the event time with the precision that its source declared (`docs/reference/time.md`).
+  ///
+  /// Errors: It throws after the year 2261.
+  std::chrono::sys_time<std::chrono::nanoseconds> time() const {
+    return exact.at(timestamp).time_point();
+  }
+  /// Returns a copy with a different event time.
+  template <class Unit>
+  [[nodiscard]] Record with_time(std::chrono::sys_time<Unit> new_time) const {
+    const internal::ExactTime parts = internal::to_exact_time(new_time);
+    return {key, value, parts.timestamp, headers, parts};
+  }
 };
 
 /// A record whose key cannot be changed. It is created by the library or by `with_value()`.
@@ -72,7 +88,11 @@ class FixedKeyRecord {
   /// Returns a copy with a different value.
   template <class V2>
   FixedKeyRecord<K, V2> with_value(V2 new_value) const {
-    return FixedKeyRecord<K, V2>(key_, std::move(new_value), timestamp, headers);
+    return FixedKeyRecord<K, V2>(key_, std::move(new_value), timestamp, headers, exact_);
+  }
+  /// Returns the event time; see `Record::time()`.
+  std::chrono::sys_time<std::chrono::nanoseconds> time() const {
+    return exact_.at(timestamp).time_point();
   }
 
   V value;              ///< The value.
@@ -86,12 +106,15 @@ class FixedKeyRecord {
   friend class internal::ProcessorNode;
   template <class, class>
   friend class FixedKeyProcessorContext;
-  FixedKeyRecord(const K& its_key, V its_value, Timestamp its_timestamp, Headers its_headers)
+  FixedKeyRecord(const K& its_key, V its_value, Timestamp its_timestamp, Headers its_headers,
+                 internal::ExactTime exact)
       : value(std::move(its_value)),
         timestamp(its_timestamp),
         headers(std::move(its_headers)),
-        key_(its_key) {}
+        key_(its_key),
+        exact_(exact) {}
   K key_;
+  internal::ExactTime exact_;
 };
 
 /// The Timers of a FixedKeyProcessor, which can be set only for the key of a record. Errors,
@@ -108,13 +131,13 @@ class FixedKeyTimers {
   /// Returns false if the store was not passed to `process()`.
   explicit operator bool() const { return static_cast<bool>(timers_); }
   /// Sets a timer for the record's key; see `Timers::set()`.
-  template <class V>
-  void set(const FixedKeyRecord<K, V>& record, Timestamp time) {
+  template <class V, class Time = Timestamp>
+  void set(const FixedKeyRecord<K, V>& record, Time time) {
     timers_.set(record.key(), time);
   }
   /// Cancels a timer of the record's key and returns whether it was set.
-  template <class V>
-  bool cancel(const FixedKeyRecord<K, V>& record, Timestamp time) {
+  template <class V, class Time = Timestamp>
+  bool cancel(const FixedKeyRecord<K, V>& record, Time time) {
     return timers_.cancel(record.key(), time);
   }
 
@@ -239,19 +262,19 @@ class ProcessorContext final : public ProcessorContextBase {
 
   /// Opens a TimerStore that was passed to `process()`. Call it in `Processor::init()`.
   /// `function(key, time)` runs for each timer that is due, with that time as the default
-  /// timestamp.
-  template <class TimerKey, std::invocable<const TimerKey&, Timestamp> F>
+  /// timestamp. It takes the time as a Timestamp or as a `std::chrono::sys_time`.
+  template <class TimerKey, internal::TakesTimer<TimerKey> F>
   Timers<TimerKey> timers(TimerStore<TimerKey> handle, F function) {
     return {core_, handle,
             [function = std::move(function)](const TimerKey& key, Timestamp time) mutable {
-              internal::invoke_users(function, key, time);
+              internal::invoke_users(function, key, internal::timer_argument<F, TimerKey>(time));
             }};
   }
 
  private:
   template <class Send>
   void send(const Record<K, V>& record, Send&& send) {
-    internal::Flow flow = core_.flow_for(record.timestamp, record.headers.view());
+    internal::Flow flow = core_.flow_for(record.timestamp, record.exact, record.headers.view());
     send(flow);
   }
 
@@ -271,7 +294,7 @@ class FixedKeyProcessorContext final : public ProcessorContextBase {
 
   /// Sends a record to all downstream operators; see `ProcessorContext::forward()`.
   void forward(const FixedKeyRecord<K, V>& record) {
-    internal::Flow flow = core_.flow_for(record.timestamp, record.headers.view());
+    internal::Flow flow = core_.flow_for(record.timestamp, record.exact_, record.headers.view());
     emitter_.forward(&record.key(), record.value, flow);
   }
 
@@ -291,7 +314,7 @@ class FixedKeyProcessorContext final : public ProcessorContextBase {
 
  private:
   static FixedKeyRecord<K, Timestamp> timer_record(const K& key, Timestamp time) {
-    return {key, time, time, {}};
+    return {key, time, time, {}, {}};
   }
 
   const internal::Emitter<K, V>& emitter_;
@@ -405,8 +428,8 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
       return;
     }
     core_.run(flow, [&] {
-      processor_->process(
-          typename Made::Input{*key, value, flow.record.timestamp, Headers(flow.record.headers)});
+      processor_->process(typename Made::Input{*key, value, flow.record.timestamp,
+                                               Headers(flow.record.headers), flow.record.exact});
     });
     if (core_.has_timers()) {
       core_.advance_time(time, flow);  // for timers that were set in the past

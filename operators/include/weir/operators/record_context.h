@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/exact_time.h>
 #include <weir/runtime/record.h>
 #include <weir/runtime/types.h>
 
@@ -26,6 +27,16 @@ struct RecordContext {
   Offset offset = kNoOffset;           ///< Its offset.
   /// The highest timestamp that the task has taken for processing; -1 before its first record.
   Timestamp stream_time = kNoTimestamp;
+  /// @cond INTERNAL
+  internal::ExactTime exact = {};
+  /// @endcond
+
+  /// Returns the event time with the precision that its source declared (`docs/reference/time.md`).
+  ///
+  /// Errors: It throws after the year 2261.
+  std::chrono::sys_time<std::chrono::nanoseconds> time() const {
+    return exact.at(timestamp).time_point();
+  }
 };
 
 }  // namespace weir

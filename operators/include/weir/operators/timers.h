@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/store_binding.h>
+#include <weir/operators/internal/timer_time.h>
 #include <weir/operators/timer_store.h>
 
 #include <cstddef>
@@ -60,6 +61,17 @@ class Timers {
     return binding_.usable() && index_.has_value() &&
            binding_.core().cancel_timer(*index_, binding_.key(key), time);
   }
+  ///@{
+  /// Sets or cancels a timer at a point in time, which is rounded down to the millisecond.
+  template <class Unit>
+  void set(const K& key, std::chrono::sys_time<Unit> time) {
+    set(key, internal::timer_timestamp(internal::to_exact_time(time)));
+  }
+  template <class Unit>
+  bool cancel(const K& key, std::chrono::sys_time<Unit> time) {
+    return cancel(key, internal::to_exact_time(time).timestamp);
+  }
+  ///@}
 
  private:
   internal::StoreBinding binding_;

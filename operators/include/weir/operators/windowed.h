@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/exact_time.h>
 #include <weir/runtime/types.h>
 #include <weir/state/serde.h>
 #include <weir/state/topic_serde.h>
@@ -27,6 +28,15 @@ struct Windowed {
   /// The end of the window. It is exclusive, except in sliding windows.
   Timestamp end = kNoTimestamp;
 
+  /// Returns `start` as a point in time.
+  std::chrono::sys_time<std::chrono::milliseconds> start_time() const {
+    return internal::to_time_point(start);
+  }
+  /// Returns `end` as a point in time.
+  std::chrono::sys_time<std::chrono::milliseconds> end_time() const {
+    return internal::to_time_point(end);
+  }
+
   ///@{
   /// Compares the key and then the start. The end is ignored.
   friend bool operator==(const Windowed& a, const Windowed& b) {
@@ -44,6 +54,15 @@ struct SessionWindowed {
   K key;                ///< The record key.
   Timestamp start = 0;  ///< The timestamp of the session's first record.
   Timestamp end = 0;    ///< The timestamp of its last record.
+
+  /// Returns `start` as a point in time.
+  std::chrono::sys_time<std::chrono::milliseconds> start_time() const {
+    return internal::to_time_point(start);
+  }
+  /// Returns `end` as a point in time.
+  std::chrono::sys_time<std::chrono::milliseconds> end_time() const {
+    return internal::to_time_point(end);
+  }
 
   /// Compares all members, in order.
   friend auto operator<=>(const SessionWindowed&, const SessionWindowed&) = default;

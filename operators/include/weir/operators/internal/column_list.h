@@ -65,6 +65,7 @@ struct ColumnSummary {
   std::size_t distinct_counts = 0;
   bool repeats_member = false;
   bool depends_on_order = false;
+  bool compares_times = false;
   bool has_states = false;
   bool has_invalid_quantile = false;
   std::string store;

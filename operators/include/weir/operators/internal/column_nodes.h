@@ -44,7 +44,7 @@ class ColumnsAggregator {
 
   // `states` are those of `row`. The new ones are valid until the next call.
   template <class In>
-  void add(const AggregatedRow& where, const In& input, [[maybe_unused]] Timestamp time,
+  void add(const AggregatedRow& where, const In& input, [[maybe_unused]] ExactTime time,
            std::optional<Row>& row, ByteView& states) {
     try {
       if constexpr (std::is_same_v<In, V>) {
@@ -125,7 +125,7 @@ class ColumnsNode final : public AggregateNode<CombineCore, K, In, Row> {
     }
     const Timestamp time = flow.record.timestamp;
     ByteView states = states_ != nullptr && row.has_value() ? states_->get(input.key) : ByteView();
-    aggregator_.add({.key = input.key, .timestamp = time}, *value, time, row, states);
+    aggregator_.add({.key = input.key, .timestamp = time}, *value, flow.exact_time(), row, states);
     append_bytes(*row, out);
     if (states_ != nullptr) {
       states_->put(input.key, states, time);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/exact_time.h>
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/types.h>
 
@@ -20,9 +21,9 @@ struct StateColumn {
   std::string name = {};  // for errors
 };
 
-// Records with equal timestamps are ordered by the task that pre-aggregated them, then by arrival.
+// Records with equal times are ordered by the task that pre-aggregated them, then by arrival.
 struct RecordOrder {
-  Timestamp time = 0;
+  ExactTime time;
   std::int32_t task = 0;
 };
 

@@ -46,7 +46,7 @@ class ColumnsFold {
  public:
   explicit ColumnsFold(ColumnList<V, Row> columns) : columns_(std::move(columns)) {}
 
-  PartialRow<Row> first(ByteView key, const V& value, Timestamp time) {
+  PartialRow<Row> first(ByteView key, const V& value, ExactTime time) {
     try {
       return columns_.evaluate(value, {time});
     } catch (...) {

@@ -32,6 +32,7 @@ class KeyValueStore;
 namespace weir::internal {
 
 class DynamicSinks;
+class InputFractions;
 class KeySamples;
 class ProcessorHost;
 class SinkBuffer;
@@ -53,6 +54,10 @@ struct Flow {
   bool is_untimed = false;
   // The record as the task read it; null when a result leaves its cache and in punctuators.
   const RecordView* source = nullptr;
+  // Of the input that is being consumed; null if its times are whole milliseconds.
+  InputFractions* fractions = nullptr;
+
+  ExactTime exact_time() const { return record.exact.at(record.timestamp); }
 };
 
 enum class DropReason : std::uint8_t {
@@ -264,6 +269,9 @@ class TaskContext {
   FailureKind kind_ = FailureKind::kRecord;
 };
 
+// Gives the flow its record's fraction of a millisecond.
+void restore_fraction(InputFractions& fractions, Flow& flow);
+
 // The flow is now about this record of a source.
 inline void begin_record(const RecordView& record, Flow& flow) {
   flow.source = &record;
@@ -272,6 +280,9 @@ inline void begin_record(const RecordView& record, Flow& flow) {
   flow.record.headers = record.headers;
   if (record.timestamp > flow.record.stream_time && !flow.is_untimed) {
     flow.record.stream_time = record.timestamp;
+  }
+  if (flow.fractions != nullptr) {
+    restore_fraction(*flow.fractions, flow);
   }
 }
 
@@ -428,7 +439,7 @@ class StreamTimer {
 // A user's timestamp function.
 struct TimestampExtractor {
   // Takes pointers to what the source emits. May throw.
-  std::function<Timestamp(const void* key, const void* value, const RecordContext&)> time_of = {};
+  std::function<ExactTime(const void* key, const void* value, const RecordContext&)> time_of = {};
   bool takes_key = false;
   bool takes_null_value = false;
   bool is_member = false;  // it only reads a data member
@@ -457,7 +468,7 @@ class SourceEntry {
   // Sets `time` unless the record has no readable payload. Called in the order of the records,
   // before they are consumed. May throw. Errors: a serde outage.
   virtual Status extract_time(const RecordView& /*record*/, const RecordContext& /*context*/,
-                              Timestamp& /*time*/) {
+                              ExactTime& /*time*/) {
     return {};
   }
   // The records that extract_time() has seen will not be consumed.

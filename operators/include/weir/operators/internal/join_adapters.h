@@ -229,8 +229,9 @@ class UntilFunction final : public ErasedFunctionOf<Timestamp> {
   void* invoke(const void* key, const void* first, const void* /*second*/,
                const Flow& flow) override {
     return with_type<K>(key, [&](const K* typed) {
-      return keep(internal::to_timestamp(
-          call(function_, typed, *static_cast<const V*>(first), flow.record)));
+      const ExactTime until = internal::to_exact_time(
+          call(function_, typed, *static_cast<const V*>(first), flow.record));
+      return keep(until.timestamp);
     });
   }
 

@@ -42,8 +42,8 @@ class KeyedCore : public Node {
 
   TaskContext& task() const { return core_.site().task; }
   Timestamp wall_clock_time() { return core_.host().wall_clock_time(); }
-  Flow flow_for(Timestamp timestamp, HeadersView headers) const {
-    return core_.flow_for(timestamp, headers);
+  Flow flow_for(Timestamp timestamp, ExactTime exact, HeadersView headers) const {
+    return core_.flow_for(timestamp, exact, headers);
   }
 
  protected:

@@ -24,8 +24,7 @@ concept KeyedFunction =
     std::copy_constructible<F> && std::invocable<F&, const Record<PlainOf<K>, V>&, Context&>;
 template <class F, class Key, class Context>
 concept KeyedTimerFunction =
-    std::same_as<F, NoTimerFunction> ||
-    (std::copy_constructible<F> && std::invocable<F&, const Key&, Timestamp, Context&>);
+    std::same_as<F, NoTimerFunction> || (std::copy_constructible<F> && TakesTimer<F, Key, Context>);
 
 template <class Key, class KOut, class VOut, class State>
 class KeyedNode final : public KeyedCore {
@@ -58,7 +57,7 @@ class KeyedNode final : public KeyedCore {
       }
       node_.process(plain_of(*key), flow, [&] {
         const Record<Key, V> record{plain_of(*key), value, flow.record.timestamp,
-                                    Headers(flow.record.headers)};
+                                    Headers(flow.record.headers), flow.record.exact};
         invoke_users(function_, record, node_.context_);
       });
     }
@@ -119,7 +118,7 @@ class KeyedFactory final : public NodeFactory {
     if constexpr (!std::is_same_v<G, NoTimerFunction>) {
       on_timer_ = [function = std::move(on_timer)](const Key& key, Timestamp time,
                                                    typename Made::Context& context) mutable {
-        invoke_users(function, key, time, context);
+        invoke_users(function, key, timer_argument<G, Key, typename Made::Context>(time), context);
       };
     }
   }

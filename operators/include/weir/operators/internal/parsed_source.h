@@ -64,7 +64,7 @@ class ParsedSourceReader final : public SourceEntry {
   }
 
   Status extract_time(const RecordView& record, const RecordContext& context,
-                      Timestamp& time) override {
+                      ExactTime& time) override {
     if (record.value.is_null()) {
       return {};
     }
@@ -142,17 +142,17 @@ class ParsedSourceFactory final : public NodeFactory {
   TimestampExtractor timestamp_extractor() const override {
     return {.time_of = [time_of = time_of_](const void* /*key*/, const void* value,
                                             const RecordContext& /*context*/) mutable {
-      return internal::to_timestamp(invoke_users(time_of, *static_cast<const V*>(value)));
+      return internal::to_exact_time(invoke_users(time_of, *static_cast<const V*>(value)));
     }};
   }
 
   RecordProbe probe() const {
     return [parse = parse_, time_of = time_of_](
                const RecordView& record, const TopicPartition& /*partition*/,
-               const SerdeEnvironment* /*serdes*/) mutable -> Result<Timestamp> {
+               const SerdeEnvironment* /*serdes*/) mutable -> Result<ExactTime> {
       WEIR_TRY_ASSIGN(const V value, parse_line(parse, record.value.view()));
       try {
-        return internal::to_timestamp(invoke_users(time_of, value));
+        return internal::to_exact_time(invoke_users(time_of, value));
       } catch (...) {
         return current_function_error();
       }

@@ -104,10 +104,10 @@ StateUpgrade declare_upgrade(std::string_view name, F function) {
           }};
 }
 
-// Decodes a record of a source outside a task, and returns the timestamp that the source gives it.
+// Decodes a record of a source outside a task, and returns the time that the source gives it.
 // Requires: the value is not null. Errors: the serdes'; kHandlerThrew from the timestamp function.
 // Threading: each copy is confined to its owner.
-using RecordProbe = std::function<Result<Timestamp>(const RecordView&, const TopicPartition&,
+using RecordProbe = std::function<Result<ExactTime>(const RecordView&, const TopicPartition&,
                                                     const SerdeEnvironment*)>;
 
 struct SourceDeclaration {

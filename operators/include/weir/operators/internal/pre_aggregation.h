@@ -33,7 +33,7 @@ enum class FoldSpace : std::uint8_t { kLeft, kPartialFull, kAllFull };
 
 struct FoldedRecord {
   ByteView key;
-  Timestamp time = 0;
+  ExactTime time;
   std::int32_t task = 0;
   std::size_t number = 0;        // of its partial aggregate
   bool survives_errors = false;  // an exception must then leave that aggregate intact
@@ -125,8 +125,8 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
       const std::size_t number = find(bytes, flow);
       FoldSpace space = FoldSpace::kLeft;
       if constexpr (FoldsInPlace<Fold>) {
-        space = fold_.add_in_place({bytes, flow.record.timestamp,
-                                    site_.task.place().partition.value(), number, survives_errors_},
+        space = fold_.add_in_place({bytes, flow.exact_time(), site_.task.place().partition.value(),
+                                    number, survives_errors_},
                                    plain_of(value), aggregates_);
       } else {
         add(plain_of(*key), value, number);
@@ -232,7 +232,7 @@ class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
       return site_.read(flow, "value", [&] { return decode_to(record.value, value); }) &&
              site_.guard(flow, [&] {
                if constexpr (FoldsInPlace<Fold>) {
-                 partial_.emplace(fold_.first(record.key.view(), *value, record.timestamp));
+                 partial_.emplace(fold_.first(record.key.view(), *value, flow.exact_time()));
                } else {
                  partial_.emplace(fold_.first(*key_, *value));
                }

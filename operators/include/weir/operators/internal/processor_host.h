@@ -73,10 +73,14 @@ class ProcessorCore {
   Timestamp stream_time() const {
     return flow_ == nullptr ? host_.stream_time() : flow_->record.stream_time;
   }
-  // What a forwarded record travels with.
-  Flow flow_for(Timestamp timestamp, HeadersView headers) const {
+  // What a forwarded record travels with. One that has the timestamp of the present record, and no
+  // fraction of its own, keeps that record's fraction.
+  Flow flow_for(Timestamp timestamp, ExactTime exact, HeadersView headers) const {
     Flow flow = flow_ == nullptr ? Flow() : *flow_;
     flow.record.timestamp = timestamp == kNoTimestamp ? time() : timestamp;
+    if (exact.timestamp == flow.record.timestamp) {
+      flow.record.exact = exact;
+    }
     flow.record.headers = headers;
     flow.has_key_bytes = false;
     return flow;

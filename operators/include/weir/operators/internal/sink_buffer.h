@@ -54,6 +54,9 @@ class SinkBuffer {
   void set_stamper(Stamper& stamper) { stamper_ = &stamper; }
   Stamper* stamper() const { return stamper_; }  // null unless the topic is ordered
 
+  // A record whose time has a fraction of a millisecond gets a header with it.
+  void set_carries_fractions(bool carries) { carries_fractions_ = carries; }
+
   // Serdes get no context for this topic.
   void set_internal() { is_internal_ = true; }
   // For a key or value of type T with these headers; null if its serde takes none.
@@ -108,6 +111,7 @@ class SinkBuffer {
   SerdeContexts contexts_;
   OutputHeaders headers_;
   bool is_internal_ = false;
+  bool carries_fractions_ = false;
   Stamper* stamper_ = nullptr;
   std::size_t records_max_;
   std::string bytes_;

@@ -145,11 +145,14 @@ class ToStreamNode final : public EmittingNode<K, Out>, public Receiver<K, Chang
   explicit ToStreamNode(const NodeSite& /*site*/) {}
 
   void receive(const K* key, const Change<V>& change, Flow& flow) override {
+    // A cached update has no fraction of a millisecond, so no other may have one.
+    const ExactTime exact = std::exchange(flow.record.exact, {});
     if constexpr (kIsOptional<Out>) {
       this->emitter_.forward(key, change.new_value, flow);
     } else if (change.new_value.has_value()) {  // a processor may have deleted it
       this->emitter_.forward(key, *change.new_value, flow);
     }
+    flow.record.exact = exact;
   }
 };
 

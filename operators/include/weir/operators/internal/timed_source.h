@@ -16,18 +16,9 @@
 
 namespace weir::internal {
 
-template <std::integral T>
-Timestamp to_timestamp(T milliseconds) {
-  return static_cast<Timestamp>(milliseconds);
-}
-template <class Unit>
-Timestamp to_timestamp(std::chrono::sys_time<Unit> time) {
-  return std::chrono::floor<std::chrono::milliseconds>(time).time_since_epoch().count();
-}
-
 template <class F, class K, class V>
 concept TimeFunction =
-    RecordFunction<F, K, V> && requires(ResultOf<F, K, V> time) { internal::to_timestamp(time); };
+    RecordFunction<F, K, V> && requires(ResultOf<F, K, V> time) { internal::to_exact_time(time); };
 
 inline constexpr const char* kTimeNeedsKey =
     "the timestamp extractor takes a key, but the record has none; declare the topic's key as "
@@ -109,7 +100,7 @@ class TimedSourceReader final : public SourceReader<K, V> {
       : Base(site, emitter, input), extractor_(input.extractor) {}
 
   Status extract_time(const RecordView& record, const RecordContext& context,
-                      Timestamp& time) override {
+                      ExactTime& time) override {
     if (record.value.is_null() && !extractor_.takes_null_value) {
       return {};
     }
@@ -186,7 +177,7 @@ class SourceProbe {
   explicit SourceProbe(F function = {}) : function_(std::move(function)) {}
 
   // As RecordProbe.
-  Result<Timestamp> operator()(const RecordView& record, const TopicPartition& partition,
+  Result<ExactTime> operator()(const RecordView& record, const TopicPartition& partition,
                                const SerdeEnvironment* serdes) {
     try {
       SerdeContexts contexts(serdes);
@@ -200,14 +191,14 @@ class SourceProbe {
   }
 
  private:
-  Result<Timestamp> time_of(const RecordView& record,
+  Result<ExactTime> time_of(const RecordView& record,
                             [[maybe_unused]] const TopicPartition& partition,
                             [[maybe_unused]] SerdeContexts& contexts,
                             [[maybe_unused]] const V& value) {
     if constexpr (std::is_same_v<F, NoTimeFunction>) {
-      return record.timestamp;
+      return ExactTime{record.timestamp};
     } else if constexpr (TakesValue<F, K, V>) {
-      return internal::to_timestamp(invoke_users(function_, value));
+      return internal::to_exact_time(invoke_users(function_, value));
     } else {
       if (!kIsOptional<K> && record.key.is_null()) {
         return Error(Errc::kHandlerThrew, kTimeNeedsKey);
@@ -215,7 +206,7 @@ class SourceProbe {
       SourceField<K> key;
       SerdeContext* const context = contexts.of<K>(partition.topic, RecordSide::kKey);
       WEIR_TRY(key.read(record.key, with_headers(context, record.headers)));
-      return internal::to_timestamp(internal::call(
+      return internal::to_exact_time(internal::call(
           function_, &key.get(), value,
           {record.timestamp, record.headers, partition.topic, partition.partition, record.offset}));
     }
@@ -239,8 +230,8 @@ class TimedSourceFactory final : public NodeFactory {
     return {.time_of =
                 [function = function_](const void* key, const void* value,
                                        const RecordContext& context) mutable {
-                  return internal::to_timestamp(internal::call(function, static_cast<const K*>(key),
-                                                               given_value(value), context));
+                  return internal::to_exact_time(internal::call(
+                      function, static_cast<const K*>(key), given_value(value), context));
                 },
             .takes_key = !TakesValue<F, K, V>,
             .takes_null_value = kIsOptional<V>,

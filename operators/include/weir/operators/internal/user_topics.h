@@ -23,6 +23,7 @@ struct UserTopic {
   bool is_untimed = false;             // an input that is read before all others
   ContextSerdes context_serdes = {};   // of an output
   bool has_timed_tombstones = false;   // the probe also takes a null value
+  std::string time_user = {};          // an operator that needs the event times of an input, if any
 };
 
 // The topics that a topology names, without its internal ones, and what a run on files must know.

@@ -58,7 +58,7 @@ class WindowTypes {
 
   std::int64_t weight = 1;  // the number of records that the current one stands for in a count
   AggregatedRow row;        // during add() and merge(); in sessions, only its key is set
-  Timestamp record_time = kNoTimestamp;
+  ExactTime record_time;
   // The RowStates of `aggregate` and `other`. add() and merge() replace the first.
   ByteView states;
   ByteView other_states;
@@ -182,7 +182,7 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
     key_ = &plain_of(*key);
     value_ = &value;
     row.key = key_bytes(flow);
-    record_time = flow.record.timestamp;
+    record_time = flow.exact_time();
     if (!logic_->process(row.key, flow) && late_records_ != nullptr) {
       write_typed_record(site_, *late_records_, key, value, flow);
     }
