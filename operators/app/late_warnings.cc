@@ -19,6 +19,8 @@ std::string late_warning(const LateSummary& late) {
     case LateKind::kOrder:
       return of_store("late records were dropped by in_time_order; raise the grace period",
                       "grace_ms");
+    case LateKind::kHistory:
+      return of_store("late records were dropped by join_asof; raise its history", "history_ms");
     case LateKind::kJoin:
       return of_store("late records may have missed their join partners; raise the grace period",
                       "grace_ms");

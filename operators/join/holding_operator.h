@@ -33,6 +33,8 @@ class HoldingOperator : public JoinOperator {
 
   // Call first for each record. Returns whether its turn has passed.
   bool is_late(const Flow& flow);
+  // Call before a result that is neither held nor late.
+  void finish_release() { release_.finish(); }
   void report_late(LateKind kind, const Flow& flow, std::int64_t limit_ms);
   // Requires: the record has a key and is not late.
   Status hold(const ErasedRecord& record, const Flow& flow);

@@ -33,7 +33,9 @@ NodeId keyed_input(const GroupInput& input, const std::string& topic, const Keye
 // Records that leave in_time_order() are behind those of any other input, except reference data.
 void check_ordered_inputs(PlanBuilder& plan, const std::string& name,
                           const std::vector<NodeId>& parents) {
-  const auto orders = [&](NodeId id) { return plan.plan().nodes[id].orders_records; };
+  const auto orders = [&](NodeId id) {
+    return plan.plan().nodes[id].orders_records && plan.plan().nodes[id].join_inputs.empty();
+  };
   const auto loads_first = [&](NodeId id) {
     return std::ranges::any_of(upstream_of(plan.plan(), id),
                                [&](NodeId node) { return plan.plan().nodes[node].loads_first; });

@@ -59,7 +59,7 @@ TimeUse time_use_of(const Plan& plan, const PlanNode& node) {
   };
   const bool measures = node.measures_time || uses_a_store(plan, node, has_versions) ||
                         (windows != nullptr && !windows->options().shape->is_aligned());
-  const bool joins_streams = !node.join_inputs.empty() && node.takes_events && !node.orders_records;
+  const bool joins_streams = !node.join_inputs.empty() && node.takes_events;
   return {.needs_time = windows != nullptr || measures || node.orders_records || node.limits_rate ||
                         uses_a_store(plan, node, has_event_timers),
           .needs_fractions = node.orders_records || uses_a_store(plan, node, picks_by_time),

@@ -3,6 +3,7 @@
 #include <weir/operators/cogrouped_stream.h>
 #include <weir/operators/connected_streams.h>
 #include <weir/operators/internal/aggregate.h>
+#include <weir/operators/internal/asof_join.h>
 #include <weir/operators/internal/handover_node.h>
 #include <weir/operators/internal/key_limit.h>
 #include <weir/operators/internal/nodes.h>
@@ -87,7 +88,7 @@ class GroupedStream {
   ///@}
 
   /// Holds each record until event time has passed its timestamp by the grace period, and releases
-  /// the records by timestamp; a key's records with equal timestamps keep their order
+  /// the records by their exact times; a key's records with equal times keep their order
   /// (`docs/reference/keyed.md`). A record that is further behind is dropped and counted as late.
   /// `name` names the store and the repartition topic.
   [[nodiscard]] GroupedStream in_time_order(std::string_view name, Grace grace) const {
@@ -102,10 +103,33 @@ class GroupedStream {
     return add_time_order(name, grace, std::string(late_topic.name));
   }
 
+  /// Joins each record with the last record of `other` that has the same key and is not later, at
+  /// the full precision of their times (`docs/reference/joins.md`). That record can be of any age.
+  ///
+  /// `joiner` takes `([const K&,] const V& left, const V2& right)`. A record waits until event time
+  /// has passed its millisecond by `grace`. One that arrives after that is joined at once, unless it
+  /// is later by more than `history`; then it is dropped and counted. `name` is the prefix of the
+  /// stores and the repartition topics.
+  template <class K2, class V2, class F>
+  auto join_asof(std::string_view name, const GroupedStream<K2, V2>& other,
+                 std::chrono::milliseconds history, F joiner, Grace grace = kNoGrace) const {
+    return add_asof<internal::JoinKind::kInner>(name, other, std::move(joiner),
+                                                {history.count(), grace.period.count()});
+  }
+  /// Like `join_asof()`, but also emits the records that have no match. `joiner` takes the right
+  /// value as a pointer, which is null for those records.
+  template <class K2, class V2, class F>
+  auto left_join_asof(std::string_view name, const GroupedStream<K2, V2>& other,
+                      std::chrono::milliseconds history, F joiner, Grace grace = kNoGrace) const {
+    return add_asof<internal::JoinKind::kLeft>(name, other, std::move(joiner),
+                                               {history.count(), grace.period.count()});
+  }
+
   /// Adds a function with state and timers for each key (`docs/reference/keyed.md`).
   ///
   /// `function` takes `(const Record<K, V>&, KeyedContext<KOut, VOut, State>&)`, and `on_timer`
-  /// takes `(const K&, Timestamp, KeyedContext<KOut, VOut, State>&)`. Either may return a Status.
+  /// takes `(const K&, Timestamp, KeyedContext<KOut, VOut, State>&)`. Either may return a Status,
+  /// and `on_timer` may take a `std::chrono::sys_time`.
   /// All records of a key reach the same state. Records with a null key are dropped.
   template <class KOut, class VOut, class State, class F, class G = internal::NoTimerFunction>
     requires internal::KeyedFunction<F, K, V, KeyedContext<KOut, VOut, State>> &&
@@ -223,7 +247,13 @@ class GroupedStream {
     refuse_key_limit();
     return {plan_, group_, internal::repartition_factories<K, V>()};
   }
+  internal::AsofInput as_join_input() const {
+    return {as_input(), erased_types(), internal::declare_store<K, V>({})};
+  }
 
+  WEIR_USAGE(join_asof, "join_asof(name, other.group_by(f), history, joiner[, Grace{period}])");
+  WEIR_USAGE(left_join_asof,
+             "left_join_asof(name, other.group_by(f), history, joiner[, Grace{period}])");
   WEIR_USAGE(process, "process(keyed, function[, on_timer]): " WEIR_KEYED_FUNCTIONS);
   WEIR_USAGE(reduce, "reduce([KvStore<K, V>,] reducer): " WEIR_REDUCER);
   WEIR_USAGE(aggregate,
@@ -240,14 +270,26 @@ class GroupedStream {
     }
   }
 
+  static internal::InputTypes erased_types() {
+    return {internal::serde_factory<Key>(), internal::serde_factory<Value>(),
+            internal::JoinInlet<K, V>::connect};
+  }
+
+  template <internal::JoinKind How, class K2, class V2, class F>
+  auto add_asof(std::string_view name, const GroupedStream<K2, V2>& other, F joiner,
+                internal::AsofPeriods periods) const {
+    internal::require_same_join_key<Key, internal::PlainOf<K2>>();
+    using J = internal::Joiner<How, K, Value, internal::PlainOf<V2>, F>;
+    return Stream<K, typename J::Value>(
+        internal::add_asof_join(name, as_join_input(), other.as_join_input(),
+                                J::to_stream(std::move(joiner)), periods),
+        false);
+  }
+
   GroupedStream add_time_order(std::string_view name, Grace grace,
                                std::optional<std::string> late_topic) const {
-    const internal::TimeOrderSpec spec{
-        grace.period.count(),
-        std::move(late_topic),
-        {internal::serde_factory<Key>(), internal::serde_factory<Value>(),
-         internal::JoinInlet<K, V>::connect},
-        internal::TimeOrderOutletOf<K, V>::create};
+    const internal::TimeOrderSpec spec{grace.period.count(), std::move(late_topic), erased_types(),
+                                       internal::TimeOrderOutletOf<K, V>::create};
     return {plan_, internal::add_time_order(as_input(), internal::declare_store<K, V>(name), spec)};
   }
 

@@ -21,6 +21,7 @@ enum class LateKind : std::uint8_t {
   kTimer,      // a timer that it set for a later time was already due
   kUnordered,  // newer records of an ordered repartition topic were already processed
   kOrder,      // in_time_order() had released newer records
+  kHistory,    // its time is before the history of join_asof()
 };
 
 // One late record.
