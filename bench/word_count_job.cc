@@ -1,5 +1,4 @@
 #include "apps/word_count/pipeline.h"
-#include "apps/word_count/words.h"
 #include "bench/corpus.h"
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
@@ -10,6 +9,7 @@
 #include <weir/operators/app.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/endian.h>
+#include <weir/runtime/internal/word_mask.h>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <fmt/format.h>
@@ -126,7 +126,7 @@ Status count_in_std_map(Run& run, Texts& texts) {
   std::unordered_map<std::string, std::int64_t> counts;
   run.start();
   for (const std::string& line : lines) {
-    for (const std::string& word : word_count::words(line)) {
+    for (const std::string& word : internal::words_in_ascii_lower_case(line)) {
       ++counts[word];
     }
   }
@@ -176,7 +176,7 @@ class FlatMapProgram {
 
   void take(std::span<const RecordView> records) {
     for (const RecordView& record : records) {
-      for (std::string& word : word_count::words(record.value.view())) {
+      for (std::string& word : internal::words_in_ascii_lower_case(record.value.view())) {
         Cell& cell = counts_[word];
         ++cell.count;
         if (cell.changed_in != commit_) {
@@ -236,7 +236,7 @@ Status count_in_rocksdb(Run& run, std::uint32_t vocabulary) {
   WEIR_TRY_ASSIGN(const std::unique_ptr<RocksDbTable> table, RocksDbTable::open(run.folder()));
   run.start();
   for (const std::string& line : lines) {
-    for (const std::string& word : word_count::words(line)) {
+    for (const std::string& word : internal::words_in_ascii_lower_case(line)) {
       WEIR_TRY_ASSIGN(const std::optional<std::int64_t> count, table->get(word));
       WEIR_TRY(table->put(word, count.value_or(0) + 1));
     }

@@ -1,8 +1,8 @@
 #include "apps/word_count/pipeline.h"
 
-#include "apps/word_count/words.h"
-
 #include <weir/operators/stream_builder.h>
+#include <weir/runtime/internal/word_mask.h>
+#include <weir/runtime/words.h>
 
 #include <string>
 
@@ -12,7 +12,8 @@ Topology count_words(std::string_view input, std::string_view output, Folding fo
   StreamBuilder builder;
   builder.from(Topic<std::string, std::string>::named(input))
       .flat_map_values([folding](const std::string& line) {
-        return folding == Folding::kAscii ? words(line) : folded_words(line);
+        return folding == Folding::kAscii ? internal::words_in_ascii_lower_case(line)
+                                          : unicode_words(line);
       })
       .group_by([](const std::string& word) { return word; })
       .pre_aggregate()

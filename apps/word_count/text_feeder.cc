@@ -2,7 +2,8 @@
 
 #include "apps/cli/output.h"
 #include "apps/cli/text_decoder.h"
-#include "apps/word_count/words.h"
+
+#include <weir/runtime/internal/word_mask.h>
 
 #include <fmt/format.h>
 
@@ -90,7 +91,7 @@ Status TextFeeder::take(std::string_view chunk) {
 // Sends the beginning of a long line, up to the last border between words that fits.
 Status TextFeeder::send_long_part() {
   std::size_t cut = kLineBytesMax;
-  const std::string mask = word_mask(line_);
+  const std::string mask = internal::word_mask(line_);
   const auto splits_word_or_character = [&](std::size_t at) {
     return mask[at] != 0 ? mask[at - 1] != 0
                          : (static_cast<unsigned char>(line_[at]) & 0xC0U) == 0x80U;
@@ -109,7 +110,7 @@ Status TextFeeder::send_long_part() {
 
 Status TextFeeder::check_words(std::string_view line) const {
   std::size_t run = 0;
-  for (const char byte : word_mask(line)) {
+  for (const char byte : internal::word_mask(line)) {
     run = byte != 0 ? run + 1 : 0;
     if (run > kWordBytesMax) {
       return Error(Errc::kRecordTooLarge,

@@ -17,7 +17,8 @@ class LocalWordCount(Case):
         done = self.count(GPL)
         self.assertEqual((done.returncode, done.stderr), (0, b""))
         self.assertEqual(table(done.stdout), expected[:20])
-        self.assertEqual(table(self.word_count("--text", GPL)), [(2 * count, word) for count, word in expected])
+        self.assertEqual(table(self.word_count("--fold-case", "--text", GPL)),
+                         [(2 * count, word) for count, word in expected])
 
     def test_an_empty_file_has_no_words(self):
         empty = pathlib.Path(self.folder, "empty")

@@ -17,10 +17,10 @@ namespace weir::word_count {
 namespace {
 
 constexpr const char* kProgram = "word_count_local";
-// word_count has the same defaults, so it can continue on the directory.
-constexpr const char* kApplicationId = "word-count";
+// word_count --fold-case has the same defaults, so it can continue on the directory.
+constexpr const char* kApplicationId = "word-count-folded";
 constexpr const char* kInput = "lines";
-constexpr const char* kOutput = "word-counts";
+constexpr const char* kOutput = "word-counts-folded";
 constexpr std::size_t kRowsShown = 20;
 
 Status send_text(log::EmbeddedLog& directory, cli::Feeder& text) {
@@ -43,7 +43,7 @@ Status wait_until_drained(App& app) {
 
 Status count_input(log::EmbeddedLog& directory) {
   const std::unique_ptr<Executor> executor = make_asio_executor(1);
-  App app(count_words(kInput, kOutput),
+  App app(count_words(kInput, kOutput, Folding::kUnicode),
           {.application_id = kApplicationId, .state_dir = directory.state_directory()}, directory,
           {system_clock(), posix_file_system(), *executor});
   WEIR_TRY(app.start());
@@ -55,7 +55,7 @@ Status print_counts(log::EmbeddedLog& directory) {
   WordTable table;
   table.select(kRowsShown, cli::Format::kText);
   cli::ResultView view(directory,
-                       {directory.state_directory(), kApplicationId, store_name(Folding::kAscii)},
+                       {directory.state_directory(), kApplicationId, store_name(Folding::kUnicode)},
                        kOutput, table, {});
   WEIR_TRY(view.load());
   cli::Output().write(table.top_text());

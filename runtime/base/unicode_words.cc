@@ -1,6 +1,6 @@
-#include "apps/word_count/words.h"
-
+#include <weir/runtime/internal/word_mask.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/words.h>
 
 #include <algorithm>
 #include <array>
@@ -9,11 +9,11 @@
 #include <cwchar>
 #include <cwctype>
 
-namespace weir::word_count {
+namespace weir {
 namespace {
 
 // What a byte becomes inside a word; 0 for bytes between words.
-constexpr std::array<char, 256> make_table() {
+constexpr std::array<char, 256> make_word_bytes() {
   std::array<char, 256> table{};
   for (unsigned byte = 0; byte < table.size(); ++byte) {
     const bool upper = byte >= 'A' && byte <= 'Z';
@@ -27,10 +27,10 @@ constexpr std::array<char, 256> make_table() {
   }
   return table;
 }
-constexpr std::array<char, 256> kTable = make_table();
+constexpr std::array<char, 256> kWordBytes = make_word_bytes();
 
-char lower(char byte) {
-  return kTable[static_cast<unsigned char>(byte)];
+char word_byte(char byte) {
+  return kWordBytes[static_cast<unsigned char>(byte)];
 }
 
 // The C library's Unicode tables, independent of the user's locale; null if they are missing.
@@ -129,7 +129,7 @@ inline AsciiPass mask_ascii(std::string& text) {
   unsigned was_between = 1;
   unsigned bits = 0;
   for (char& byte : text) {
-    byte = lower(byte);
+    byte = word_byte(byte);
     bits |= static_cast<unsigned char>(byte);
     const unsigned is_between = byte == 0 ? 1 : 0;
     count += was_between & ~is_between;
@@ -140,7 +140,7 @@ inline AsciiPass mask_ascii(std::string& text) {
 
 }  // namespace
 
-std::string word_mask(std::string_view line) {
+std::string internal::word_mask(std::string_view line) {
   std::string mask(line);
   if (!mask_ascii(mask).is_ascii) {
     mask_unicode(mask);
@@ -148,7 +148,7 @@ std::string word_mask(std::string_view line) {
   return mask;
 }
 
-std::vector<std::string> words(std::string_view line) {
+std::vector<std::string> internal::words_in_ascii_lower_case(std::string_view line) {
   std::string lowered(line);
   auto [count, is_ascii] = mask_ascii(lowered);
   if (!is_ascii) {
@@ -166,12 +166,12 @@ std::vector<std::string> words(std::string_view line) {
   return result;
 }
 
-std::vector<std::string> folded_words(std::string_view line) {
+std::vector<std::string> unicode_words(std::string_view line) {
   const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80U; };
   if (std::ranges::all_of(line, is_ascii) || unicode_locale() == nullptr) {
-    return words(line);
+    return internal::words_in_ascii_lower_case(line);
   }
-  return words(fold_unicode(line));
+  return internal::words_in_ascii_lower_case(fold_unicode(line));
 }
 
-}  // namespace weir::word_count
+}  // namespace weir
