@@ -14,6 +14,6 @@ int main(int argc, char** argv) {
                   session.forward({message.key, *session.state()});
                   return weir::Outcome::ok();
                 })
-      .to(weir::Topic<std::string, std::string>{"replies"});
+      .to("replies");
   return weir::run_main(argc, argv, std::move(builder).build(), {.application_id = "notes"});
 }

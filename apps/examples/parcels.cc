@@ -16,13 +16,13 @@ WEIR_JSON(Address, customer, city)
 int main(int argc, char** argv) {
   weir::StreamBuilder builder;
   const auto addresses = builder.table_from(weir::Topic<std::string, Address>{"addresses"},
-                                            {"addresses"}, weir::kLoadFirst);
+                                            "addresses", weir::kLoadFirst);
   const auto label = [](const Parcel& parcel, const Address* address) {
     return parcel.item + (address != nullptr ? " to " + address->city : " has no address");
   };
   builder.from(weir::Topic<std::string, Parcel>{"parcels"})
       .select_key(&Parcel::customer)
-      .left_join(addresses, label, {.name = "by-customer"})
-      .to(weir::Topic<std::string, std::string>{"labels"});
+      .left_join("by-customer", addresses, label)
+      .to("labels");
   return weir::run_main(argc, argv, std::move(builder).build(), {.application_id = "parcels"});
 }

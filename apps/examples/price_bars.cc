@@ -20,13 +20,12 @@ int main(int argc, char** argv) {
       .group_by(&Trade::symbol)
       .windowed_by(weir::TimeWindows::tumbling(std::chrono::minutes(1), weir::kNoGrace))
       .emit(weir::Emit::kOnClose)
-      .aggregate({"bars"}, weir::Columns<Trade, Bar>()
-                               .earliest(&Bar::open, &Trade::price)
-                               .max(&Bar::high, &Trade::price)
-                               .min(&Bar::low, &Trade::price)
-                               .latest(&Bar::close, &Trade::price)
-                               .mean(&Bar::vwap, &Trade::price, &Trade::size))
-      .to_stream()
-      .to(weir::Topic<weir::Windowed<std::string>, Bar>{"minute-bars"});
+      .aggregate("bars", weir::Columns<Trade, Bar>()
+                             .earliest(&Bar::open, &Trade::price)
+                             .max(&Bar::high, &Trade::price)
+                             .min(&Bar::low, &Trade::price)
+                             .latest(&Bar::close, &Trade::price)
+                             .mean(&Bar::vwap, &Trade::price, &Trade::size))
+      .to("minute-bars");
   return weir::run_main(argc, argv, std::move(builder).build(), {.application_id = "price-bars"});
 }

@@ -10,7 +10,6 @@ struct Reading {
 WEIR_JSON(Reading, room, celsius, at)
 
 constexpr weir::Topic<std::string, Reading> kReadings{"readings"};
-constexpr weir::Topic<std::string, std::int64_t> kRises{"rises"};
 constexpr weir::Keyed<std::string, double, double> kPrevious{"previous"};
 
 int main(int argc, char** argv) {
@@ -26,8 +25,7 @@ int main(int argc, char** argv) {
                  room.state() = celsius;
                })
       .group_by_key()
-      .count({"counts"})
-      .to_stream()
-      .to(kRises);
+      .count("counts")
+      .to("rises");
   return weir::run_main(argc, argv, std::move(builder).build(), {.application_id = "rises"});
 }

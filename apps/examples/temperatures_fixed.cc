@@ -18,9 +18,8 @@ int main(int argc, char** argv) {
       .windowed_by(weir::TimeWindows::tumbling(hours(1), weir::Grace{minutes(5)}))
       .emit(weir::Emit::kOnClose)
       .aggregate(
-          weir::WindowStore<std::string, double>{"hottest"}, [] { return -273.15; },
+          "hottest", [] { return -273.15; },
           [](const Reading& reading, double hottest) { return std::max(hottest, reading.celsius); })
-      .to_stream()
-      .to(weir::Topic<weir::Windowed<std::string>, double>{"hourly-maxima"});
+      .to("hourly-maxima");
   return weir::run_main(argc, argv, std::move(builder).build(), {.application_id = "temperatures"});
 }

@@ -32,8 +32,10 @@ OutputKeys::OutputKeys(const OutputType& type)
       type.windows.calendar_unit > static_cast<std::uint32_t>(CalendarUnit::kYear)) {
     return;
   }
-  calendar_ = std::make_shared<const Calendar>(
+  const auto calendar = std::make_shared<Calendar>(
       static_cast<CalendarUnit>(type.windows.calendar_unit), type.windows.time_zone);
+  calendar->set_offset_ms(type.windows.calendar_offset_ms);
+  calendar_ = calendar;
   if (const Status known = calendar_->validate(); !known.ok()) {
     WEIR_WARN("windows are shown in UTC and without their end: {}", known.error().message());
     calendar_.reset();

@@ -18,7 +18,8 @@ namespace {
 OutputType::Windows recorded_windows(const WindowShape& shape) {
   if (shape.calendar.has_value()) {
     return {.calendar_unit = static_cast<std::uint32_t>(shape.calendar->unit()),
-            .time_zone = shape.calendar->zone_name()};
+            .time_zone = shape.calendar->zone_name(),
+            .calendar_offset_ms = shape.offset_ms};
   }
   const bool has_size = shape.kind == WindowKind::kHopping || shape.kind == WindowKind::kSliding;
   return {.size_ms = has_size ? shape.size_ms : 0};

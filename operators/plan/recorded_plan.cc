@@ -128,14 +128,16 @@ void write_output(const std::string& topic, const OutputType& from, File::Output
   to.set_window_size_ms(from.windows.size_ms);
   to.set_calendar_unit(from.windows.calendar_unit);
   to.set_time_zone(from.windows.time_zone);
+  to.set_calendar_offset_ms(from.windows.calendar_offset_ms);
 }
 
 OutputTypes read_outputs(const File& file) {
   OutputTypes outputs;
   for (const File::Output& one : file.outputs()) {
-    outputs[one.topic()] = {one.key_layout(),
-                            one.value_layout(),
-                            {one.window_size_ms(), one.calendar_unit(), one.time_zone()}};
+    outputs[one.topic()] = {
+        one.key_layout(),
+        one.value_layout(),
+        {one.window_size_ms(), one.calendar_unit(), one.time_zone(), one.calendar_offset_ms()}};
   }
   return outputs;
 }

@@ -1,7 +1,6 @@
 #include "operators/task/time_uses.h"
 
 #include "operators/plan/record_path.h"
-#include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/column_list.h>
 #include <weir/operators/internal/window_plan.h>
@@ -58,7 +57,7 @@ TimeUse time_use_of(const Plan& plan, const PlanNode& node) {
     return store.columns != nullptr && store.columns->compares_times;
   };
   const bool measures = node.measures_time || uses_a_store(plan, node, has_versions) ||
-                        (windows != nullptr && !windows->options().shape->is_aligned());
+                        (windows != nullptr && !has_aligned_windows(windows->options()));
   const bool joins_streams = !node.join_inputs.empty() && node.takes_events;
   return {.needs_time = windows != nullptr || measures || node.orders_records || node.limits_rate ||
                         uses_a_store(plan, node, has_event_timers),

@@ -43,6 +43,14 @@ Calendar::Calendar(CalendarUnit unit, std::string_view time_zone)
 }
 
 Status Calendar::validate() const {
+  if (const std::int64_t limit_ms = info_of(unit_).days_max * civil::kSecondsPerDay * 1000;
+      offset_ms_ % 1000 != 0 || offset_ms_ <= -limit_ms || offset_ms_ >= limit_ms) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("{} start at {} ms: give starting_at() whole seconds, and less than {} "
+                    "ms in either direction",
+                    describe(), offset_ms_, limit_ms));
+  }
   if (is_known_) {
     return {};
   }
@@ -66,14 +74,14 @@ std::int64_t Calendar::first_day(std::int64_t day, std::int64_t periods) const {
 }
 
 Timestamp Calendar::first_instant(std::int64_t day) const {
-  return 1000 * zone_.first_time_at(day * civil::kSecondsPerDay);
+  return 1000 * zone_.first_time_at((day * civil::kSecondsPerDay) + (offset_ms_ / 1000));
 }
 
 Calendar::Period Calendar::period_of(Timestamp time) const {
   const std::int64_t seconds = time / 1000;
-  const std::int64_t day = civil::day_of(seconds + zone_.offset_at(seconds));
+  const std::int64_t day = civil::day_of(seconds + zone_.offset_at(seconds) - (offset_ms_ / 1000));
   const Timestamp next = first_instant(first_day(day, 1));
-  if (time >= next) {  // the clocks were set back across midnight
+  if (time >= next) {  // the clocks were set back across the start of a period
     return {next, first_instant(first_day(day, 2))};
   }
   return {std::max<Timestamp>(0, first_instant(first_day(day, 0))), next};

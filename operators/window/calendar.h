@@ -10,7 +10,7 @@
 namespace weir::internal {
 
 // Divides time into the days, weeks, months, quarters or years of a time zone. A period starts at
-// the first instant of its first day, also where midnight is skipped or repeated. Immutable.
+// the first instant of its first day, also where midnight is skipped or repeated.
 class Calendar {
  public:
   struct Period {
@@ -20,7 +20,11 @@ class Calendar {
 
   Calendar(CalendarUnit unit, std::string_view time_zone);
 
-  // Errors: kInvalidArgument if the time zone is unknown. The calendar then uses UTC.
+  // Moves the start of each period by this much local time.
+  void set_offset_ms(std::int64_t offset_ms) { offset_ms_ = offset_ms; }
+
+  // Errors: kInvalidArgument if the time zone is unknown; the calendar then uses UTC. The same if the
+  // offset has a fraction of a second or is not shorter than the longest period.
   Status validate() const;
   // Requires: time >= 0. The period that contains the epoch starts at 0.
   Period period_of(Timestamp time) const;
@@ -40,6 +44,7 @@ class Calendar {
   CalendarUnit unit_;
   std::string zone_name_;
   TimeZone zone_;
+  std::int64_t offset_ms_ = 0;
   bool is_known_ = false;
 };
 

@@ -56,7 +56,7 @@ bool WindowAggregator::init() {
 
 bool WindowAggregator::process(ByteView key, Flow& flow) {
   const Timestamp time = window_time(flow);
-  if (time < 0 || time > kWindowTimeMax) [[unlikely]] {
+  if (time < shape_.time_min() || time > kWindowTimeMax) [[unlikely]] {
     site_.task.reject(ErrorStage::kProcessing,
                       Error(Errc::kInvalidTimestamp,
                             fmt::format("store '{}' has no window for timestamp {}; timestamps "

@@ -26,6 +26,10 @@ Status WindowShape::validate() const {
     return Error(Errc::kInvalidArgument,
                  describe() + ": use tumbling, hopping or calendar windows with kNoGrace");
   }
+  if (offset_ms != 0 && kind != WindowKind::kHopping && kind != WindowKind::kCalendar) {
+    return Error(Errc::kInvalidArgument,
+                 describe() + ": starting_at() needs tumbling, hopping or calendar windows");
+  }
   switch (kind) {
     case WindowKind::kCalendar:
       return calendar->validate();
@@ -47,6 +51,11 @@ std::string WindowShape::describe() const {
     WindowShape in_event_time = *this;
     in_event_time.is_processing_time = false;
     return in_event_time.describe() + " in processing time";
+  }
+  if (offset_ms != 0) {
+    WindowShape unshifted = *this;
+    unshifted.offset_ms = 0;
+    return fmt::format("{} starting at {} ms", unshifted.describe(), offset_ms);
   }
   switch (kind) {
     case WindowKind::kCalendar:
@@ -88,15 +97,19 @@ Pane WindowShape::pane_of(Timestamp time) const {
                ? Pane{.to = unlimited_start}
                : Pane{unlimited_start, INT64_MAX, unlimited_start, unlimited_start};
   }
+  if (time < offset_ms) {
+    return {.to = offset_ms, .first_start = offset_ms};
+  }
+  const Timestamp since = time - offset_ms;
   const Timestamp first =
-      std::max<Timestamp>(0, time - size_ms + advance_ms) / advance_ms * advance_ms;
-  const Timestamp last = time / advance_ms * advance_ms;
-  const Timestamp previous_end = first == 0 ? 0 : first - advance_ms + size_ms;
+      offset_ms + (std::max<Timestamp>(0, since - size_ms + advance_ms) / advance_ms * advance_ms);
+  const Timestamp last = offset_ms + (since / advance_ms * advance_ms);
+  const Timestamp previous_end = first == offset_ms ? 0 : first - advance_ms + size_ms;
   return {std::max(last, previous_end), std::min(last + advance_ms, first + size_ms), first, last};
 }
 
 TimeSlice WindowShape::slice_of(Timestamp time) const {
-  if (time < 0 || time > kWindowTimeMax) {
+  if (time < time_min() || time > kWindowTimeMax) {
     return {time, time, INT64_MIN};
   }
   const Pane pane = pane_of(time);

@@ -37,6 +37,7 @@ struct WindowShape {
   Timestamp unlimited_start = 0;
   std::optional<Calendar> calendar = {};
   bool is_processing_time = false;
+  std::int64_t offset_ms = 0;  // of all bounds; for hopping windows, from 0 to below the advance
 
   Status validate() const;
   // Omits the grace period, which may change between runs.
@@ -44,6 +45,8 @@ struct WindowShape {
   // Whether all keys have the same windows.
   bool is_aligned() const { return kind != WindowKind::kSliding && kind != WindowKind::kSession; }
   Timestamp end_of(Timestamp position) const;
+  // An earlier record would belong only to windows that start before 1970, which do not exist.
+  Timestamp time_min() const { return kind == WindowKind::kHopping ? offset_ms : 0; }
 
   // The remaining functions require a valid shape.
 

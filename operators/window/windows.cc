@@ -47,6 +47,18 @@ TimeWindows TimeWindows::unlimited(Timestamp start) {
   return TimeWindows(WindowShape{.kind = WindowKind::kUnlimited, .unlimited_start = start});
 }
 
+TimeWindows TimeWindows::starting_at(std::chrono::milliseconds offset) const {
+  WindowShape shape = *shape_;
+  shape.offset_ms = offset.count();
+  if (shape.calendar.has_value()) {
+    shape.calendar->set_offset_ms(shape.offset_ms);
+  } else if (shape.kind == WindowKind::kHopping && shape.advance_ms > 0) {
+    shape.offset_ms %= shape.advance_ms;
+    shape.offset_ms += shape.offset_ms < 0 ? shape.advance_ms : 0;
+  }
+  return TimeWindows(std::move(shape));
+}
+
 TimeWindows TimeWindows::in_processing_time() const {
   WindowShape shape = *shape_;
   shape.is_processing_time = true;

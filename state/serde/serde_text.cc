@@ -279,6 +279,9 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
     return fmt::format("[{},{}]", load_be<std::int64_t>(bytes.data()),
                        render_json(type.arguments[0], bytes.substr(sizeof(std::int64_t))));
   }
+  if (type.name == "no_key") {
+    return "null";
+  }
   if (type.name == "protobuf") {
     return protobuf_fields_json(bytes);
   }

@@ -38,18 +38,23 @@ MISTAKES = [
     ('s.to(weir::Topic<int, long>{"longs"})', "with the types of the stream"),
     ("t.map_values([](const Text&) {})", "returns the new value"),
     ("t.group_by([](const Text& v) { return v; })", "returns a std::pair of key and value"),
+    ("weir::TimeWindows::tumbling(std::chrono::hours(1))", "weir::Grace{duration} or weir::kNoGrace"),
+    ("weir::SessionWindows::with_gap(std::chrono::hours(1))", "weir::Grace{duration} or weir::kNoGrace"),
+    ('s.count("counts")', "call group_by(f) or group_by_key() first"),
+    ("t.for_each([](const Text&) {})", "call to_stream() on the table first"),
 ]
 
 
 class OperatorMistakes(unittest.TestCase):
-    def check(self, compiler):
+    def check(self, compiler, *options):
         if shutil.which(compiler) is None:
             self.skipTest(f"{compiler} is not installed")
         source = PRELUDE + "".join(f"void f{i}(weir::Stream<int, Text> s, weir::Table<int, Text> t) {{ {call}; }}\n"
                                    for i, (call, _) in enumerate(MISTAKES))
         includes = [f"-I{ROOT / part / 'include'}" for part in ("runtime", "state", "operators")]
-        messages = subprocess.run([compiler, "-std=c++20", "-fsyntax-only", *includes, "-xc++", "-"], input=source,
-                                  capture_output=True, text=True, check=False, env={**os.environ, "LC_ALL": "C"}).stderr
+        messages = subprocess.run([compiler, "-std=c++20", "-fsyntax-only", *options, *includes, "-xc++", "-"],
+                                  input=source, capture_output=True, text=True, check=False,
+                                  env={**os.environ, "LC_ALL": "C"}).stderr
         errors = [line for line in messages.splitlines() if "error:" in line]
         self.assertEqual(len(errors), len(MISTAKES), messages)
         for (call, hint), error in zip(MISTAKES, errors, strict=True):
@@ -60,4 +65,4 @@ class OperatorMistakes(unittest.TestCase):
         self.check("g++")
 
     def test_clang(self):
-        self.check("clang++-19")
+        self.check("clang++-19", "-ferror-limit=0")

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/exact_time.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
 
@@ -20,7 +21,8 @@ struct InputLine {
   std::int64_t number = 0;  // of the record
   Status problem = {};      // why it is no record
   std::optional<std::string> key = {};
-  Result<Timestamp> time = kNoTimestamp;  // or the error of the serde or the timestamp function
+  // Or the error of the serde or the timestamp function.
+  Result<internal::ExactTime> time = internal::ExactTime();
 };
 
 // Decodes batches of lines on TBB's threads while its owner reads on, and returns them in order.

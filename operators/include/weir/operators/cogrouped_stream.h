@@ -63,7 +63,10 @@ concept AggregateOfAll = (Inputs::template kAggregates<A> && ...);
 
 /// A CogroupedStream with windows. The result, errors and threading are as for WindowedStream.
 template <class Key, class Windows, class... Inputs>
-class WindowedCogroupedStream {
+class WindowedCogroupedStream
+    : public NamedAggregations<WindowedCogroupedStream<Key, Windows, Inputs...>, Key, void,
+                               Windows::template Store> {
+  using Named = NamedAggregations<WindowedCogroupedStream, Key, void, Windows::template Store>;
   using ResultKey = typename Windows::template Key<Key>;
 
  public:
@@ -71,6 +74,7 @@ class WindowedCogroupedStream {
   WindowedCogroupedStream(std::tuple<Inputs...> inputs, const Windows& windows)
       : inputs_(std::move(inputs)),
         options_{.shape = windows.shape(), .clock = internal::WindowClock::kPerInput} {}
+  using Named::aggregate;
   /// @endcond
 
   /// Closes each window for all inputs at once. By default, as in Kafka Streams, each input has its
@@ -149,10 +153,14 @@ class WindowedCogroupedStream {
 ///
 /// Create it with `GroupedStream::cogroup()`. Errors and threading are as for Stream.
 template <class Key, class... Inputs>
-class CogroupedStream {
+class CogroupedStream
+    : public NamedAggregations<CogroupedStream<Key, Inputs...>, Key, void, KvStore> {
+  using Named = NamedAggregations<CogroupedStream, Key, void, KvStore>;
+
  public:
   /// @cond INTERNAL
   explicit CogroupedStream(std::tuple<Inputs...> inputs) : inputs_(std::move(inputs)) {}
+  using Named::aggregate;
   /// @endcond
 
   /// Adds another stream with the same key type. `function` is its aggregator, which takes

@@ -53,7 +53,10 @@ class PreAggregatedStream;
 /// precedes it, null keys are dropped there and not counted. Errors and threading are as for
 /// Stream.
 template <class K, class V>
-class GroupedStream {
+class GroupedStream : public NamedAggregations<GroupedStream<K, V>, internal::PlainOf<K>,
+                                               internal::PlainOf<V>, KvStore> {
+  using Named =
+      NamedAggregations<GroupedStream, internal::PlainOf<K>, internal::PlainOf<V>, KvStore>;
   static_assert(internal::kRequireSerdes<K, V>);
 
   using Key = internal::PlainOf<K>;
@@ -63,6 +66,10 @@ class GroupedStream {
   /// @cond INTERNAL
   GroupedStream(std::shared_ptr<internal::PlanBuilder> plan, internal::GroupId group)
       : plan_(std::move(plan)), group_(group) {}
+  using Named::aggregate;
+  using Named::count;
+  using Named::count_distinct;
+  using Named::reduce;
   /// @endcond
 
   /// Names the repartition topic, if one is needed. By default, it is named after the store.

@@ -25,7 +25,11 @@ namespace weir {
 /// record headers are omitted. It has no effect if the group needs no repartition. See
 /// `docs/reference/aggregations.md`. Errors and threading are as for Stream.
 template <class K, class V>
-class PreAggregatedStream {
+class PreAggregatedStream
+    : public NamedAggregations<PreAggregatedStream<K, V>, internal::PlainOf<K>,
+                               internal::PlainOf<V>, KvStore> {
+  using Named =
+      NamedAggregations<PreAggregatedStream, internal::PlainOf<K>, internal::PlainOf<V>, KvStore>;
   using Key = internal::PlainOf<K>;
   using Value = internal::PlainOf<V>;
 
@@ -33,6 +37,10 @@ class PreAggregatedStream {
   /// @cond INTERNAL
   PreAggregatedStream(std::shared_ptr<internal::PlanBuilder> plan, internal::GroupId group)
       : plan_(std::move(plan)), group_(group) {}
+  using Named::aggregate;
+  using Named::count;
+  using Named::count_distinct;
+  using Named::reduce;
   /// @endcond
 
   /// Counts the records of each key.

@@ -22,7 +22,11 @@ namespace weir {
 /// has no effect on sliding windows or on functions that take null values. See
 /// `docs/reference/windows.md`. Errors and threading are as for Stream.
 template <class K, class V>
-class PreAggregatedWindows {
+class PreAggregatedWindows
+    : public NamedAggregations<PreAggregatedWindows<K, V>, internal::PlainOf<K>,
+                               internal::PlainOf<V>, WindowStore> {
+  using Named = NamedAggregations<PreAggregatedWindows, internal::PlainOf<K>, internal::PlainOf<V>,
+                                  WindowStore>;
   using Key = internal::PlainOf<K>;
   using Value = internal::PlainOf<V>;
   template <class A>
@@ -34,6 +38,10 @@ class PreAggregatedWindows {
   /// @cond INTERNAL
   PreAggregatedWindows(internal::GroupInput input, const TimeWindows& windows)
       : input_(std::move(input)), options_{.shape = windows.shape()} {}
+  using Named::aggregate;
+  using Named::count;
+  using Named::count_distinct;
+  using Named::reduce;
   /// @endcond
 
   /// Sets when results are emitted, and the timestamp of final results.

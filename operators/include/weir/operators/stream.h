@@ -11,6 +11,7 @@
 #include <weir/operators/internal/table_top.h>
 #include <weir/operators/internal/usage.h>
 #include <weir/operators/lanes.h>
+#include <weir/operators/no_key.h>
 #include <weir/operators/processor.h>
 #include <weir/operators/table.h>
 #include <weir/operators/topic.h>
@@ -184,11 +185,18 @@ class Stream {
     return {handle_.plan, handle_.plan->add_group(handle_.node, key_changed_, false)};
   }
 
+  /// Aggregates all records of each window into one series, whatever their keys. For a series per
+  /// key, call `group_by()` or `group_by_key()` first.
+  template <class Windows>
+  WindowedStream<NoKey, V, Windows> windowed_by(const Windows& windows) const {
+    return group_by([](const V& /*value*/) { return NoKey(); }).windowed_by(windows);
+  }
+
   ///@{
   /// Returns a table with the last value of each key. If `V` is a `std::optional`, a null value
   /// deletes the key. Records with a null key are dropped and counted.
   ///
-  /// The table is materialized in `store`. Without a store, it is materialized only if a downstream
+  /// The table is materialized in `store`, which is a handle or a name. Without a store, it is materialized only if a downstream
   /// operator needs old values.
   template <class StoreK, class StoreV>
     requires std::same_as<StoreK, internal::PlainOf<K>> &&
@@ -196,7 +204,8 @@ class Stream {
   Table<StoreK, V> to_table(KvStore<StoreK, StoreV> store) const {
     return add_to_table(store);
   }
-  template <internal::VersionedStoreOf<K, V> Store>
+  template <class Store>
+    requires internal::PlainName<Store> || internal::VersionedStoreOf<Store, K, V>
   Table<internal::PlainOf<K>, V> to_table(Store store) const {
     return add_to_table(store);
   }
@@ -255,6 +264,35 @@ class Stream {
     return join_table<Kind::kLeft>(table, std::move(joiner), options);
   }
 
+  ///@{
+  /// The same joins with their name first, in place of options. `grace` is a Grace.
+  template <internal::PlainName Name, class K2, class V2, class F, class Bounds = JoinWindows>
+  auto join(const Name& name, const Stream<K2, V2>& other, const Bounds& bounds, F joiner) const {
+    return join(other, bounds, std::move(joiner), {.name = internal::intern_name(name)});
+  }
+  template <internal::PlainName Name, class K2, class V2, class F, class Bounds = JoinWindows>
+  auto left_join(const Name& name, const Stream<K2, V2>& other, const Bounds& bounds,
+                 F joiner) const {
+    return left_join(other, bounds, std::move(joiner), {.name = internal::intern_name(name)});
+  }
+  template <internal::PlainName Name, class K2, class V2, class F, class Bounds = JoinWindows>
+  auto outer_join(const Name& name, const Stream<K2, V2>& other, const Bounds& bounds,
+                  F joiner) const {
+    return outer_join(other, bounds, std::move(joiner), {.name = internal::intern_name(name)});
+  }
+  template <internal::PlainName Name, class K2, class V2, class F>
+  auto join(const Name& name, const Table<K2, V2>& table, F joiner,
+            std::optional<std::chrono::milliseconds> grace = {}) const {
+    return join(table, std::move(joiner), {.name = internal::intern_name(name), .grace = grace});
+  }
+  template <internal::PlainName Name, class K2, class V2, class F>
+  auto left_join(const Name& name, const Table<K2, V2>& table, F joiner,
+                 std::optional<std::chrono::milliseconds> grace = {}) const {
+    return left_join(table, std::move(joiner),
+                     {.name = internal::intern_name(name), .grace = grace});
+  }
+  ///@}
+
   /// Joins each record with the row of a global table whose key `table_key` returns. If it returns
   /// `std::nullopt`, no row matches.
   template <class K2, class V2, internal::ValueFunction<K, internal::PlainOf<V>> G, class F>
@@ -274,6 +312,11 @@ class Stream {
     return {{handle_.plan, handle_.plan->add_repartition(how.name, how.partitions, handle_.node,
                                                          internal::repartition_factories<K, V>())},
             false};
+  }
+  /// Does the same through the topic `<application.id>-<name>-repartition`.
+  template <internal::PlainName Name>
+  Stream repartition(const Name& name) const {
+    return repartition(Repartitioned{.name = name});
   }
 
   /// Declares that all records with equal keys are in one partition although the key was changed,
@@ -393,6 +436,11 @@ class Stream {
         internal::topic_types<K, V>());
     rename({handle_.plan, sink}, name);
   }
+  /// Writes to the topic of this name, with the types of the stream.
+  template <internal::PlainName Name>
+  void to(const Name& topic, std::string_view name = {}) const {
+    to(Topic<K, V>::named(topic), name);
+  }
   /// Writes each record to the topic whose name `choose` returns. The topic must exist, and a task
   /// can write to at most 1,000 topics.
   template <class F>
@@ -440,6 +488,19 @@ class Stream {
       left_join,
       "left_join(stream, windows, joiner), left_join(table, joiner) or left_join(global_table, f, "
       "joiner): f returns the key of the table and takes " WEIR_ROW_FUNCTION);
+  WEIR_USAGE(count, "count() needs a grouped stream: call group_by(f) or group_by_key() first");
+  WEIR_USAGE(count_distinct,
+             "count_distinct() needs a grouped stream: call group_by(f) or group_by_key() first");
+  WEIR_USAGE(reduce, "reduce() needs a grouped stream: call group_by(f) or group_by_key() first");
+  WEIR_USAGE(aggregate,
+             "aggregate() needs a grouped stream: call group_by(f) or group_by_key() first");
+  WEIR_USAGE(top, "top() needs a grouped stream: call group_by(f) or group_by_key() first");
+  WEIR_USAGE(in_time_order,
+             "in_time_order() needs a grouped stream: call group_by(f) or group_by_key() first");
+  WEIR_USAGE(join_asof,
+             "join_asof() needs a grouped stream: call group_by(f) or group_by_key() first");
+  WEIR_USAGE(left_join_asof,
+             "left_join_asof() needs a grouped stream: call group_by(f) or group_by_key() first");
   WEIR_USAGE(to_table,
              "to_table([store]): the store is a KvStore<K, V> or a VersionedStore<K, V> with the "
              "types of the stream");
@@ -455,7 +516,8 @@ class Stream {
              "VOut, State>&) and returns Outcome or SessionTask; on_timer takes (const K&, "
              "Timestamp, LaneContext<KOut, VOut, State>&) and returns Outcome");
   WEIR_USAGE(to,
-             "to(Topic<K, V>[, name]) with the types of the stream, or to(f[, name]): f returns a "
+             "to(topic_name), to(Topic<K, V>[, name]) with the types of the stream, or to(f[, "
+             "name]): f returns a "
              "topic name and takes " WEIR_RECORD_FUNCTION);
   /// @endcond
 

@@ -32,11 +32,10 @@ inline constexpr LoadFirst kLoadFirst;
 /// @code
 /// weir::StreamBuilder b;
 /// b.from(kLines)
-///     .flat_map_values(words)
+///     .flat_map_values(weir::unicode_words)
 ///     .group_by([](const std::string& word) { return word; })
-///     .count(kCounts)
-///     .to_stream()
-///     .to(kWordCounts);
+///     .count("counts")
+///     .to("word-counts");
 /// weir::Topology topology = std::move(b).build();
 /// @endcode
 ///
@@ -146,6 +145,12 @@ class StreamBuilder {
     auto table = table_from(topic, store);
     plan_->load_first(internal::Access::handle(table).node);
     return table;
+  }
+  /// Does the same as the functions above with a KvStore of this name.
+  template <class K, class V, internal::PlainName Name, std::same_as<LoadFirst>... Tag>
+  auto table_from(Topic<K, V> topic, const Name& store, Tag... tag) {
+    return table_from(topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>>::named(store),
+                      tag...);
   }
   /// Reads a topic as a table in either kind of store, with event times as in `from()`.
   template <class K, class V, internal::TimeFunction<K, V> F>

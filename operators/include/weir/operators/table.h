@@ -6,6 +6,7 @@
 #include <weir/operators/internal/table_nodes.h>
 #include <weir/operators/internal/table_ttl.h>
 #include <weir/operators/internal/usage.h>
+#include <weir/operators/named_aggregations.h>
 #include <weir/operators/topic.h>
 
 #include <concepts>
@@ -72,6 +73,12 @@ class Table {
   Stream<K, V> emit_on_change() const;
   /// Like `emit_on_change()`, but without the warning of `to_stream()`.
   Stream<K, V> emit_on_change(UpdatesAsEvents /*tag*/) const { return as_events(emit_on_change()); }
+  /// Writes each change to a topic, which is given by its name or its handle. It is short for
+  /// `to_stream().to(topic)`.
+  template <class Destination>
+  void to(const Destination& topic) const {
+    to_stream().to(topic);
+  }
 
   /// Deletes a row from this table's store when stream time is `ttl` past the row's timestamp.
   Table<K, std::optional<Value>> expire_after(std::chrono::milliseconds ttl) const {
@@ -122,7 +129,8 @@ class Table {
   Table<K, Mapped<F>> map_values(F function, KvStore<K, MappedPlain<F>> store) const {
     return add_map_values(std::move(function), store);
   }
-  template <class F, internal::VersionedStoreOf<K, MappedPlain<F>> Store>
+  template <class F, class Store>
+    requires internal::PlainName<Store> || internal::VersionedStoreOf<Store, K, MappedPlain<F>>
   Table<K, Mapped<F>> map_values(F function, Store store) const {
     return add_map_values(std::move(function), store);
   }
@@ -220,6 +228,18 @@ class Table {
       "map_values(f[, KvStore<K, R>]): f returns the new value R and takes " WEIR_ROW_FUNCTION);
   WEIR_USAGE(group_by,
              "group_by(f): f returns a std::pair of key and value and takes " WEIR_ROW_FUNCTION);
+  WEIR_USAGE(map, "map() is an operator of streams: call to_stream() on the table first");
+  WEIR_USAGE(flat_map, "flat_map() is an operator of streams: call to_stream() on the table first");
+  WEIR_USAGE(flat_map_values,
+             "flat_map_values() is an operator of streams: call to_stream() on the table first");
+  WEIR_USAGE(select_key,
+             "select_key() is an operator of streams: call to_stream() on the table first");
+  WEIR_USAGE(peek, "peek() is an operator of streams: call to_stream() on the table first");
+  WEIR_USAGE(for_each, "for_each() is an operator of streams: call to_stream() on the table first");
+  WEIR_USAGE(group_by_key,
+             "group_by_key() is an operator of streams: call to_stream() on the table first");
+  WEIR_USAGE(windowed_by,
+             "windowed_by() is an operator of streams: call to_stream() on the table first");
   WEIR_USAGE(join_on,
              "join_on(table, f, joiner, name[, store]): f returns the key of the other table and "
              "takes " WEIR_ROW_FUNCTION);
@@ -293,13 +313,17 @@ class Table {
 /// the new one is added. While a row moves between two groups, it may briefly be in neither. Errors
 /// and threading are as for Stream.
 template <class K, class V>
-class GroupedTable {
+class GroupedTable : public NamedAggregations<GroupedTable<K, V>, K, V, KvStore> {
+  using Named = NamedAggregations<GroupedTable, K, V, KvStore>;
   static_assert(internal::kRequireSerdes<K, V>);
 
  public:
   /// @cond INTERNAL
   GroupedTable(std::shared_ptr<internal::PlanBuilder> plan, internal::GroupId group)
       : plan_(std::move(plan)), group_(group) {}
+  using Named::aggregate;
+  using Named::count;
+  using Named::reduce;
   /// @endcond
 
   /// Names the operator and the repartition topic, which is otherwise named after the store.

@@ -4,6 +4,7 @@
 #include <weir/state/field_codec.h>
 #include <weir/state/store_schema.h>
 
+#include <concepts>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,6 +19,10 @@ namespace internal {
 // Thread-safe. Beyond 65,536 distinct names it returns kNameTableFull, which no topology accepts.
 std::string_view intern_name(std::string_view name);
 inline constexpr std::string_view kNameTableFull = "(name table full)";
+
+// A name that stands for a handle or for options. It is deduced, so that {"name"} still means those.
+template <class Name>
+concept PlainName = std::convertible_to<const Name&, std::string_view>;
 }  // namespace internal
 
 /// The name of a topic and the types of its records.

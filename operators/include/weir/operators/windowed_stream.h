@@ -28,7 +28,10 @@ namespace weir {
 /// `count()` includes null values and a function that takes `V` receives them, except in sliding
 /// windows. Errors and threading are as for Stream.
 template <class K, class V, class Windows>
-class WindowedStream {
+class WindowedStream : public NamedAggregations<WindowedStream<K, V, Windows>, internal::PlainOf<K>,
+                                                internal::PlainOf<V>, Windows::template Store> {
+  using Named = NamedAggregations<WindowedStream, internal::PlainOf<K>, internal::PlainOf<V>,
+                                  Windows::template Store>;
   static constexpr bool kHasSessions = std::same_as<Windows, SessionWindows>;
   using Key = internal::PlainOf<K>;
   using Value = internal::PlainOf<V>;
@@ -46,6 +49,10 @@ class WindowedStream {
       : input_(std::move(input)), options_{.shape = windows.shape()} {}
   WindowedStream(internal::GroupInput input, internal::WindowOptions options)
       : input_(std::move(input)), options_(std::move(options)) {}
+  using Named::aggregate;
+  using Named::count;
+  using Named::count_distinct;
+  using Named::reduce;
   /// @endcond
 
   /// Sets when results are emitted. The default is `Emit::kOnUpdate`.

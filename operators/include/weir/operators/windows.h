@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/grace.h>
+#include <weir/operators/internal/usage.h>
 #include <weir/operators/store_handles.h>
 #include <weir/operators/windowed.h>
 #include <weir/runtime/result.h>
@@ -71,6 +72,16 @@ class TimeWindows {
   static TimeWindows calendar(CalendarUnit unit, std::string_view time_zone, Grace grace);
   /// Creates one window that never closes. Records before `start` are ignored.
   static TimeWindows unlimited(Timestamp start);
+  /// Does the same from a point in time.
+  template <class Unit>
+  static TimeWindows unlimited(std::chrono::sys_time<Unit> start) {
+    return unlimited(internal::to_exact_time(start).timestamp);
+  }
+
+  /// Returns the same windows with all bounds later by `offset`, which may be negative. Calendar
+  /// windows move in local time: days with 17 hours run from 17:00 to 17:00 all year. It is valid for
+  /// tumbling, hopping and calendar windows.
+  [[nodiscard]] TimeWindows starting_at(std::chrono::milliseconds offset) const;
 
   /// Returns the same windows in processing time: a record's time is the wall-clock time at which
   /// the aggregation receives it. It is valid for tumbling, hopping and calendar windows with
@@ -81,9 +92,19 @@ class TimeWindows {
   Status validate() const;
   /// Returns the end of the window that begins at `start`.
   Timestamp end_of(Timestamp start) const;
+  /// Does the same for a point in time.
+  template <class Unit>
+  std::chrono::sys_time<std::chrono::milliseconds> end_of(std::chrono::sys_time<Unit> start) const {
+    return internal::to_time_point(end_of(internal::to_exact_time(start).timestamp));
+  }
 
   /// @cond INTERNAL
   const internal::WindowShapePtr& shape() const { return shape_; }
+
+  WEIR_STATIC_USAGE(tumbling, "tumbling(size, grace): " WEIR_GRACE);
+  WEIR_STATIC_USAGE(hopping, "hopping(size, advance, grace): " WEIR_GRACE);
+  WEIR_STATIC_USAGE(sliding, "sliding(difference, grace): " WEIR_GRACE);
+  WEIR_STATIC_USAGE(calendar, "calendar(unit, time_zone, grace): " WEIR_GRACE);
   /// @endcond
 
  private:
@@ -110,6 +131,8 @@ class SessionWindows {
 
   /// @cond INTERNAL
   const internal::WindowShapePtr& shape() const { return shape_; }
+
+  WEIR_STATIC_USAGE(with_gap, "with_gap(gap, grace): " WEIR_GRACE);
   /// @endcond
 
  private:

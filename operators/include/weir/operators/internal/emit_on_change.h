@@ -47,11 +47,13 @@ class EmitOnChangeNode final : public EmitOnChangeCore, public Receiver<K, Chang
       if (is_unchanged(change) && !is_recovering()) {
         return;
       }
+      const ExactTime exact = std::exchange(flow.record.exact, {});  // as in ToStreamNode
       if constexpr (kIsOptional<Out>) {
         emitter_.forward(key, change.new_value, flow);
       } else if (change.new_value.has_value()) {
         emitter_.forward(key, *change.new_value, flow);
       }
+      flow.record.exact = exact;
     });
   }
 

@@ -28,6 +28,7 @@ struct OutputType {
     std::int64_t size_ms = 0;
     std::uint32_t calendar_unit = 0;  // a CalendarUnit, if there is a time zone
     std::string time_zone = {};
+    std::int64_t calendar_offset_ms = 0;
     friend bool operator==(const Windows&, const Windows&) = default;
   };
   std::string key_layout = {};

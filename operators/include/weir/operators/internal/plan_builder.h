@@ -53,7 +53,7 @@ StoreDeclaration declare_store(std::string_view name, const state::StoreSchema& 
 template <class Store, class K, class V>
 concept VersionedStoreOf = std::same_as<Store, VersionedStore<PlainOf<K>, PlainOf<V>>>;
 
-// A parameter that accepts the stores that can hold a table, or none.
+// A parameter that accepts the stores that can hold a table, the name of a KvStore, or none.
 template <class K, class V>
 class TableStore {
  public:
@@ -62,6 +62,8 @@ class TableStore {
     requires std::same_as<Store, KvStore<K, V>> || std::same_as<Store, VersionedStore<K, V>>
   TableStore(Store store)  // NOLINT(google-explicit-constructor)
       : name_(store.name), schema_(store.schema()) {}
+  template <PlainName Name>
+  TableStore(const Name& name) : name_(intern_name(name)) {}  // NOLINT(google-explicit-constructor)
 
   StoreDeclaration declaration() const { return declare_store<K, V>(name_, schema_); }
 

@@ -10,21 +10,23 @@
 // NOLINTBEGIN(modernize-avoid-variadic-functions): a parameter pack would be a better match
 #if defined(__clang__) && defined(__cpp_deleted_function)
 // clang-format off
-#define WEIR_USAGE(name, text)                                \
+#define WEIR_DELETED(declaration, text)                        \
   _Pragma("clang diagnostic push")                            \
   _Pragma("clang diagnostic ignored \"-Wc++26-extensions\"")  \
-  template <class = void> auto name(...) const = delete(text); \
+  template <class = void> declaration = delete(text);         \
   _Pragma("clang diagnostic pop")                             \
   static_assert(true)
 // clang-format on
 #else
 // g++ quotes the constraint as part of the function's signature.
-#define WEIR_USAGE(name, text)                     \
+#define WEIR_DELETED(declaration, text)            \
   template <class = void>                          \
-  auto name(...) const                             \
+  declaration                                      \
     requires(::weir::internal::expect(true, text)) \
   = delete
 #endif
+#define WEIR_USAGE(name, text) WEIR_DELETED(auto name(...) const, text)
+#define WEIR_STATIC_USAGE(name, text) WEIR_DELETED(static auto name(...), text)
 // NOLINTEND(modernize-avoid-variadic-functions)
 
 // The parts that several texts share.
@@ -41,4 +43,7 @@
 #define WEIR_KEYED_FUNCTIONS                                                                 \
   "keyed is a Keyed<KOut, VOut, State>; a function takes (const Record<K, V>&, auto& key), " \
   "and on_timer takes (const K&, Timestamp, auto& key)"
+#define WEIR_GRACE                                                                    \
+  "the last argument is the grace period for late records: weir::Grace{duration} or " \
+  "weir::kNoGrace"
 #define WEIR_PROJECTION "f takes (const V&) or is a pointer to a member of V"
