@@ -81,6 +81,7 @@ weir_proto(operators operators/plan/recorded_plan.proto)
 weir_proto(operators operators/instances/assignment.proto)
 
 if(WEIR_DEMO_ONLY)
+  include(components/input)
   add_subdirectory(apps)
   return()
 endif()
@@ -118,7 +119,7 @@ weir_library(testing DEPENDS runtime_testing state operators SOURCES ${testing_s
 
 # The optional components, each after those that it uses.
 if(weir_required OR NOT PROJECT_IS_TOP_LEVEL)
-  foreach(component schemas registry_client registry export import s3 report console)
+  foreach(component schemas registry_client registry input export import s3 report console)
     include(components/${component})
   endforeach()
 endif()

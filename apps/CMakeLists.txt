@@ -1,17 +1,13 @@
-# The programs, one per folder, and what they share: apps/cli, and the reader of files in apps/input.
-
-find_package(LibLZMA REQUIRED)
-find_package(BZip2 REQUIRED)
+# The programs, one per folder, and what they share: apps/cli.
 
 # The part of apps/cli that scripts/demo needs. It must not use the server or an optional component.
-set(base_sources decompressor escape exit_codes input_file json_text output program result_view sorted_rows terminal text_decoder
-  topic_reader window_text)
+set(base_sources exit_codes json_text output program result_view sorted_rows terminal topic_reader window_text)
 list(TRANSFORM base_sources REPLACE "^.+$" "${CMAKE_CURRENT_SOURCE_DIR}/cli/\\0.cc")
 add_library(weir_cli_base STATIC ${base_sources})
 weir_compile_fast(weir_cli_base)
 target_include_directories(weir_cli_base PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-target_link_libraries(weir_cli_base PUBLIC weir::log weir::operators PRIVATE ZLIB::ZLIB zstd::libzstd_shared
-                      LibLZMA::LibLZMA BZip2::BZip2 Iconv::Iconv $<BUILD_INTERFACE:weir_warnings>)
+target_link_libraries(weir_cli_base PUBLIC weir::log weir::operators weir::input_text
+                      PRIVATE $<BUILD_INTERFACE:weir_warnings>)
 
 # scripts/demo builds only word_count_local, which shares everything but main() with word_count.
 file(GLOB word_count_sources CONFIGURE_DEPENDS word_count/*.cc)
@@ -27,13 +23,11 @@ if(WEIR_DEMO_ONLY)
 endif()
 
 find_package(CLI11 REQUIRED)
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc input/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS cli/*.cc)
 list(REMOVE_ITEM sources ${base_sources})
 add_library(weir_cli STATIC ${sources})
 weir_compile_fast(weir_cli)
-# The reader takes FileFormat from weir::main, and the JSON splitter from weir::export.
-target_include_directories(weir_cli PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/lib/main/include>)
-target_link_libraries(weir_cli PUBLIC weir_cli_base weir::server weir::export PRIVATE weir::console
+target_link_libraries(weir_cli PUBLIC weir_cli_base weir::input weir::server weir::export PRIVATE weir::console
                       $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:weir_warnings>)
 
 file(GLOB mains CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */main.cc)

@@ -9,7 +9,8 @@ set(weir_precompiled_headers weir/weir.h weir/state/json_serde.h)
 if(TARGET weir_main)
   list(APPEND weir_precompiled_headers weir/main.h)
   # As in an installation, so that a target that links only weir::weir can reuse the header.
-  target_include_directories(weir_weir INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/apps/lib/main/include>)
+  target_include_directories(weir_weir INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/apps/lib/main/include>
+                             $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/apps/lib/input/include>)
 endif()
 foreach(header IN LISTS weir_precompiled_headers)
   target_precompile_headers(weir_precompiled INTERFACE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")

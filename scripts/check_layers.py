@@ -7,7 +7,7 @@ What is refused:
   - in a public header: anything but the standard library, <fmt/format.h> and public headers;
   - a third-party library in a folder that must not know it;
   - production code that includes what is for tests;
-  - inside log/ and operators/, an include against the order of their parts;
+  - inside log/, operators/ and apps/, an include against the order of their parts;
   - outside tests/, source folders that include each other, directly or through other folders.
 
 Usage: check_layers.py [ROOT]      Prints "file:line: message", exits 1 when there was any.
@@ -50,6 +50,11 @@ ORDERS = {
     "operators": ["plan", "task", "window", "commit", "join", "instances", "upgrade", "query", "session", "app",
                   "testing"],
 }
+# The same for apps/, where public headers count too. The programs stand above all of these.
+APPS_ORDER = ["lib/input/json", "lib/input/text", "lib/input", "lib/registry", "lib/export", "lib/import", "lib/report",
+              "lib/console", "cli", "lib/main"]
+# Public headers of the reader whose paths name the component that offers them to users.
+INPUT_HEADERS = {"weir/export/value.h", "weir/main/file_format.h"}
 # Folders of log/ that do not include each other in either direction.
 INDEPENDENT = {"inspect", "client", "cluster"}
 
@@ -119,6 +124,8 @@ def check_public_include(relative, included):
     parts = included.split("/")
     target = parts[1]
     if target in COMPONENTS_IN_APPS:
+        if relative.parts[0] == "apps" and included not in INPUT_HEADERS:
+            return check_apps_order(relative.as_posix(), f"apps/lib/{target.removesuffix('.h')}/")
         return f"<{included}> stands above {folder}" if folder in LIBRARIES else None
     if target not in LIBRARIES:
         return f"<{included}>: there is no folder {target}"
@@ -146,6 +153,8 @@ def check_quoted(relative, included):
         return f'"{included}" is internal to {parts[0]}: use its public headers'
     if "testing" in parts and not is_for_tests(relative.parts):
         return f'"{included}" is for tests, not for production code'
+    if folder == "apps":
+        return check_apps_order(relative.as_posix(), included)
     if folder in ORDERS and parts[0] == folder and len(parts) > 2 and len(relative.parts) > 2:
         return check_order(folder, "/".join(relative.parts[1:-1]), "/".join(parts[1:-1]))
     return None
@@ -168,6 +177,19 @@ def check_order(library: str, part: str, target: str) -> str | None:
     folders = {part.split("/")[0], target.split("/")[0]}
     if len(folders) == 2 and folders <= INDEPENDENT:
         return f"{library}/{part} and {library}/{target} are independent and must not include each other"
+    return None
+
+
+def check_apps_order(path: str, included: str) -> str | None:
+    ranks = []
+    for file in (path, included):
+        found = [rank for rank, part in enumerate(APPS_ORDER) if file.startswith(f"apps/{part}/")]
+        if not found and file.startswith("apps/lib/"):
+            return f"{file} has no place in the order: add its folder to APPS_ORDER in scripts/check_layers.py"
+        ranks.append(min(found, default=len(APPS_ORDER)))
+    if ranks[1] > ranks[0]:
+        order = " <- ".join(APPS_ORDER)
+        return f"apps/{APPS_ORDER[ranks[0]]} stands below {included} and must not include it ({order})"
     return None
 
 

@@ -1,7 +1,7 @@
 #include "apps/averages/average_table.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/state/aggregate_serde.h>
 

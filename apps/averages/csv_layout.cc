@@ -1,9 +1,9 @@
 #include "apps/averages/csv_layout.h"
 
-#include "apps/cli/escape.h"
-#include "apps/input/ascii.h"
-#include "apps/input/date_text.h"
-#include "apps/input/price_text.h"
+#include "apps/lib/input/ascii.h"
+#include "apps/lib/input/date_text.h"
+#include "apps/lib/input/price_text.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

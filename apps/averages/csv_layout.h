@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/csv_reader.h"
+#include "apps/lib/input/csv_reader.h"
 
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>

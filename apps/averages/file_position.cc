@@ -1,7 +1,7 @@
 #include "apps/averages/file_position.h"
 
 #include "apps/cli/topic_reader.h"
-#include "apps/input/ascii.h"
+#include "apps/lib/input/ascii.h"
 
 #include <weir/runtime/crc32c.h>
 

@@ -1,6 +1,6 @@
 #include "apps/averages/followed_file.h"
 
-#include "apps/cli/input_file.h"
+#include "apps/lib/input/text/input_file.h"
 
 #include <weir/runtime/crc32c.h>
 

@@ -1,8 +1,8 @@
 #include "apps/averages/quote_feeder.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/output.h"
-#include "apps/input/ascii.h"
+#include "apps/lib/input/ascii.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/clock.h>
 

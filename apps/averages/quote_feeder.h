@@ -3,8 +3,8 @@
 #include "apps/averages/file_position.h"
 #include "apps/averages/quote_reader.h"
 #include "apps/averages/symbol_spellings.h"
-#include "apps/cli/input_file.h"
 #include "apps/cli/stream_program.h"
+#include "apps/lib/input/text/input_file.h"
 
 #include <weir/runtime/backend.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/averages/row_parser.h"
-#include "apps/cli/text_decoder.h"
+#include "apps/lib/input/text/text_decoder.h"
 
 #include <functional>
 #include <optional>

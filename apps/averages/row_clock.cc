@@ -1,6 +1,6 @@
 #include "apps/averages/row_clock.h"
 
-#include "apps/input/ascii.h"
+#include "apps/lib/input/ascii.h"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/averages/csv_layout.h"
-#include "apps/input/date_text.h"
+#include "apps/lib/input/date_text.h"
 
 #include <weir/operators/internal/time_zone.h>
 

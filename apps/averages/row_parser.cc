@@ -1,8 +1,8 @@
 #include "apps/averages/row_parser.h"
 
 #include "apps/averages/price.h"
-#include "apps/cli/escape.h"
-#include "apps/input/ascii.h"
+#include "apps/lib/input/ascii.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <fmt/format.h>
 

@@ -2,8 +2,8 @@
 
 #include "apps/averages/csv_layout.h"
 #include "apps/averages/row_clock.h"
-#include "apps/input/date_text.h"
-#include "apps/input/price_text.h"
+#include "apps/lib/input/date_text.h"
+#include "apps/lib/input/price_text.h"
 
 #include <optional>
 #include <string>

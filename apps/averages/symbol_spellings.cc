@@ -1,6 +1,6 @@
 #include "apps/averages/symbol_spellings.h"
 
-#include "apps/input/ascii.h"
+#include "apps/lib/input/ascii.h"
 
 namespace weir::averages {
 namespace {

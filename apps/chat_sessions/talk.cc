@@ -4,7 +4,6 @@
 #include "apps/chat_sessions/chat.h"
 #include "apps/chat_sessions/oracle.h"
 #include "apps/cli/console_server.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/log_handle.h"
 #include "apps/cli/output.h"
@@ -12,6 +11,7 @@
 #include "apps/cli/status_server.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/cli/topic_reader.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/log/producer.h>
 #include <weir/operators/session.h>

@@ -1,6 +1,6 @@
 #include "apps/cli/columns.h"
 
-#include "apps/cli/escape.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "apps/cli/exit_codes.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/output.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/internal/error_text.h>
 

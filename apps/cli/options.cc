@@ -1,9 +1,9 @@
 #include "apps/cli/options.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/repeated_options.h"
 #include "apps/cli/unsigned_options.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/runtime/settings.h>

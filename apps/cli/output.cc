@@ -1,8 +1,8 @@
 #include "apps/cli/output.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/program.h"
 #include "apps/cli/terminal.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <cerrno>
 #include <poll.h>

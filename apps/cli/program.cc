@@ -1,9 +1,9 @@
 #include "apps/cli/program.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/output.h"
 #include "apps/cli/terminal.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/allocator.h>
 #include <weir/runtime/internal/host_process.h>

@@ -1,7 +1,7 @@
 #include "apps/cli/properties_file.h"
 
-#include "apps/cli/input_file.h"
-#include "apps/cli/line_reader.h"
+#include "apps/lib/input/line_reader.h"
+#include "apps/lib/input/text/input_file.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -2,9 +2,7 @@
 
 #include "apps/cli/bell.h"
 #include "apps/cli/console_server.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/cli/history_config.h"
 #include "apps/cli/log_handle.h"
 #include "apps/cli/log_wait.h"
 #include "apps/cli/output.h"
@@ -15,6 +13,8 @@
 #include "apps/cli/stored_report.h"
 #include "apps/cli/terminal.h"
 #include "apps/cli/window_text.h"
+#include "apps/lib/import/core/history_config.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/operators/app.h>
 #include <weir/operators/internal/checkpoint_executor.h>

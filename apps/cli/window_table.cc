@@ -1,9 +1,9 @@
 #include "apps/cli/window_table.h"
 
-#include "apps/cli/escape.h"
-#include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/window_text.h"
+#include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

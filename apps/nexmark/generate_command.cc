@@ -1,7 +1,7 @@
 #include "apps/nexmark/generate_command.h"
 
-#include "apps/cli/history_config.h"
 #include "apps/cli/log_handle.h"
+#include "apps/lib/import/core/history_config.h"
 
 #include <weir/log/producer.h>
 #include <weir/runtime/thread_annotations.h>

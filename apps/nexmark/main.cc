@@ -1,8 +1,8 @@
 // The Nexmark benchmark: generates the events of an auction site and runs queries on them.
 #include "apps/cli/exit_codes.h"
-#include "apps/cli/history_config.h"
 #include "apps/cli/program.h"
 #include "apps/cli/stream_program.h"
+#include "apps/lib/import/core/history_config.h"
 #include "apps/nexmark/generate_command.h"
 #include "apps/nexmark/queries.h"
 

@@ -1,7 +1,7 @@
 #include "apps/orders/event_feeder.h"
 
-#include "apps/cli/iso_time.h"
 #include "apps/cli/output.h"
+#include "apps/lib/input/iso_time.h"
 #include "apps/orders/events.h"
 
 #include <weir/runtime/clock.h>

@@ -1,9 +1,9 @@
 #pragma once
 
-#include "apps/cli/input_file.h"
-#include "apps/cli/json_lines.h"
-#include "apps/cli/line_reader.h"
 #include "apps/cli/stream_program.h"
+#include "apps/lib/input/json_lines.h"
+#include "apps/lib/input/line_reader.h"
+#include "apps/lib/input/text/input_file.h"
 #include "apps/orders/pipeline.h"
 
 #include <cstdint>

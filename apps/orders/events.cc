@@ -1,7 +1,7 @@
 #include "apps/orders/events.h"
 
-#include "apps/cli/iso_time.h"
-#include "apps/cli/json_lines.h"
+#include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/json_lines.h"
 #include "apps/orders/revenue.h"
 
 #include <fmt/format.h>

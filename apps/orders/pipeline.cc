@@ -1,8 +1,8 @@
 #include "apps/orders/pipeline.h"
 
-#include "apps/cli/escape.h"
-#include "apps/cli/iso_time.h"
 #include "apps/cli/output.h"
+#include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/orders/events.h"
 #include "apps/orders/revenue.h"
 

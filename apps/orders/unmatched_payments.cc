@@ -1,7 +1,7 @@
 #include "apps/orders/unmatched_payments.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/output.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/murmur2.h>
 

@@ -1,6 +1,6 @@
 #include "apps/cli/columns.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/app_report.h"
 #include "apps/lib/report/dead_letter_index.h"
 #include "apps/lib/report/json_values.h"

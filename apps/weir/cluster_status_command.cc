@@ -1,7 +1,7 @@
 #include "apps/cli/bell.h"
 #include "apps/cli/columns.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/cluster_report.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/cluster_commands.h"

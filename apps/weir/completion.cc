@@ -1,7 +1,7 @@
 #include "apps/weir/completion.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/weir/command_line.h"
 
 #include <weir/operators/application_state.h>

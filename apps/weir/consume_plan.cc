@@ -1,7 +1,7 @@
 #include "apps/weir/consume_plan.h"
 
-#include "apps/cli/iso_time.h"
 #include "apps/cli/topic_reader.h"
+#include "apps/lib/input/iso_time.h"
 #include "apps/lib/report/offset_moves.h"
 
 #include <weir/runtime/internal/growth_source.h>

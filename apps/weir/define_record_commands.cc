@@ -1,4 +1,4 @@
-#include "apps/input/format_options.h"
+#include "apps/cli/format_options.h"
 #include "apps/weir/command_line.h"
 
 namespace weir::cli {

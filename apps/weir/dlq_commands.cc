@@ -1,7 +1,7 @@
 #include "apps/cli/columns.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/dead_letters.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"

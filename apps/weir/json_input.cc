@@ -1,9 +1,9 @@
 #include "apps/weir/json_input.h"
 
-#include "apps/cli/escape.h"
-#include "apps/cli/iso_time.h"
-#include "apps/cli/json_lines.h"
-#include "apps/lib/export/core/json_splitter.h"
+#include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/json/json_splitter.h"
+#include "apps/lib/input/json_lines.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/weir/serde_text.h"
 
 #include <fmt/format.h>

@@ -1,11 +1,11 @@
 #include "apps/weir/line_parser.h"
 
-#include "apps/cli/escape.h"
-#include "apps/cli/iso_time.h"
-#include "apps/cli/json_lines.h"
-#include "apps/input/format_options.h"
-#include "apps/input/input_paths.h"
-#include "apps/input/text_value.h"
+#include "apps/cli/format_options.h"
+#include "apps/lib/input/input_paths.h"
+#include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/json_lines.h"
+#include "apps/lib/input/text/escape.h"
+#include "apps/lib/input/text_value.h"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/input/csv_input.h"
-#include "apps/input/json_members.h"
+#include "apps/lib/input/csv_input.h"
+#include "apps/lib/input/json_members.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/json_input.h"
 #include "apps/weir/named_fields.h"

@@ -1,9 +1,9 @@
 #include "apps/weir/named_fields.h"
 
-#include "apps/cli/escape.h"
-#include "apps/cli/iso_time.h"
-#include "apps/cli/json_lines.h"
-#include "apps/input/csv_column.h"
+#include "apps/lib/input/csv_column.h"
+#include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/json_lines.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/json_text.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/input/object_splitter.h"
+#include "apps/lib/input/object_splitter.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/json_input.h"
 

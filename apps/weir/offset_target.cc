@@ -1,6 +1,6 @@
 #include "apps/weir/offset_target.h"
 
-#include "apps/cli/iso_time.h"
+#include "apps/lib/input/iso_time.h"
 
 #include <fmt/format.h>
 

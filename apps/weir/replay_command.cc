@@ -1,10 +1,10 @@
 #include "apps/cli/exit_codes.h"
-#include "apps/cli/history_config.h"
-#include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/cli/stored_report.h"
+#include "apps/lib/import/core/history_config.h"
+#include "apps/lib/input/iso_time.h"
 #include "apps/weir/commands.h"
 
 #include <weir/log/stored_log.h>

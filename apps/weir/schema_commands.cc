@@ -1,9 +1,9 @@
 #include "apps/weir/schema_commands.h"
 
 #include "apps/cli/columns.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/cli/input_file.h"
+#include "apps/lib/input/text/escape.h"
+#include "apps/lib/input/text/input_file.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/schemas.h"
 #include "apps/weir/commands.h"

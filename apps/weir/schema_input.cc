@@ -1,7 +1,7 @@
 #include "apps/weir/schema_input.h"
 
-#include "apps/cli/escape.h"
-#include "apps/lib/export/core/json_splitter.h"
+#include "apps/lib/input/json/json_splitter.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/weir/schema_commands.h"
 
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/input/schema_layout.h"
+#include "apps/lib/input/schema_layout.h"
 #include "apps/weir/registry_options.h"
 
 #include <weir/state/schemas/record_converter.h>

@@ -1,6 +1,6 @@
 #include "apps/weir/schema_printer.h"
 
-#include "apps/cli/escape.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/weir/commands.h"
 
 #include <weir/runtime/json_text.h>

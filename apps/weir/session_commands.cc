@@ -1,6 +1,6 @@
 #include "apps/cli/columns.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/session_groups.h"
 #include "apps/weir/commands.h"
 

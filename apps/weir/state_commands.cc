@@ -1,5 +1,5 @@
-#include "apps/cli/escape.h"
-#include "apps/cli/iso_time.h"
+#include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/store_rows.h"
 #include "apps/weir/commands.h"

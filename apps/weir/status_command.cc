@@ -1,10 +1,10 @@
 #include "apps/weir/status_command.h"
 
 #include "apps/cli/bell.h"
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/lib/console/directory_views.h"
 #include "apps/lib/console/overview_routes.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/application_status.h"
 #include "apps/lib/report/cluster_findings.h"
 #include "apps/lib/report/json_values.h"

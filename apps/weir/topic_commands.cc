@@ -1,7 +1,7 @@
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/cluster_report.h"
 #include "apps/lib/report/group_offsets.h"
 #include "apps/lib/report/json_values.h"

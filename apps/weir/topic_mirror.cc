@@ -1,6 +1,6 @@
 #include "apps/weir/topic_mirror.h"
 
-#include "apps/cli/history_config.h"
+#include "apps/lib/import/core/history_config.h"
 #include "apps/weir/mirror_growth.h"
 #include "apps/weir/mirror_placement.h"
 

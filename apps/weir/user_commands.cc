@@ -1,5 +1,5 @@
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/server_commands.h"

@@ -1,7 +1,7 @@
 #include "apps/word_count/text_feeder.h"
 
 #include "apps/cli/output.h"
-#include "apps/cli/text_decoder.h"
+#include "apps/lib/input/text/text_decoder.h"
 #include "apps/word_count/words.h"
 
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/cli/input_file.h"
 #include "apps/cli/stream_program.h"
+#include "apps/lib/input/text/input_file.h"
 
 #include <weir/log/producer.h>
 #include <weir/runtime/result.h>

@@ -1,7 +1,7 @@
 #include "apps/word_count/word_table.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
+#include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/serde.h>

@@ -5,7 +5,8 @@ file(GLOB export_sources CONFIGURE_DEPENDS ${export_dir}/core/*.cc ${export_dir}
 file(GLOB export_headers CONFIGURE_DEPENDS ${export_dir}/include/weir/export/*.h)
 set(export_postgres_header ${export_dir}/include/weir/export/postgres_destination.h)
 list(REMOVE_ITEM export_headers ${export_postgres_header})
-weir_library(export DEPENDS schemas SOURCES ${export_sources} HEADERS ${export_headers} BASE_DIR apps/lib/export/include)
+weir_library(export DEPENDS schemas input_json SOURCES ${export_sources} HEADERS ${export_headers}
+  BASE_DIR apps/lib/export/include)
 
 # weir::export_postgres: the PostgreSQL destination.
 pkg_check_modules(weir_libpq ${weir_required} IMPORTED_TARGET libpq)

@@ -6,16 +6,13 @@ if(WEIR_BUILD_APPS)
   install(TARGETS weir_cli weir_cli_base EXPORT weirTargets)
 else()
   # Those libraries without apps/CMakeLists.txt, whose programs have names that the parent project may use.
-  find_package(LibLZMA)
-  find_package(BZip2)
-  weir_needs(main weir::schemas CLI11::CLI11 LibLZMA::LibLZMA BZip2::BZip2)
-  file(GLOB cli_sources CONFIGURE_DEPENDS apps/cli/*.cc apps/input/*.cc)
-  weir_library(cli DEPENDS weir export SOURCES ${cli_sources} BASE_DIR apps/lib/main/include
-    LINK_PRIVATE weir::console ZLIB::ZLIB zstd::libzstd_shared LibLZMA::LibLZMA BZip2::BZip2 Iconv::Iconv
-    $<BUILD_INTERFACE:CLI11::CLI11>)
+  weir_needs(main weir::input CLI11::CLI11)
+  file(GLOB cli_sources CONFIGURE_DEPENDS apps/cli/*.cc)
+  weir_library(cli DEPENDS weir input export SOURCES ${cli_sources}
+    LINK_PRIVATE weir::console $<BUILD_INTERFACE:CLI11::CLI11>)
 endif()
 file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
 weir_library(main DEPENDS weir export import SOURCES ${main_sources}
-  HEADERS apps/lib/main/include/weir/main.h apps/lib/main/include/weir/main/file_format.h
+  HEADERS apps/lib/main/include/weir/main.h
           apps/lib/main/include/weir/main/jobs.h apps/lib/main/include/weir/main/replay.h
   BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)

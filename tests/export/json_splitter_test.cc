@@ -1,4 +1,4 @@
-#include "apps/lib/export/core/json_splitter.h"
+#include "apps/lib/input/json/json_splitter.h"
 
 #include "apps/lib/export/core/cell_text.h"
 #include "tests/support/size_of_run.h"

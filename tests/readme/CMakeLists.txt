@@ -8,7 +8,8 @@ add_custom_command(OUTPUT blocks.cc
 add_library(manual_blocks OBJECT ${CMAKE_CURRENT_BINARY_DIR}/blocks.cc)
 target_link_libraries(manual_blocks PRIVATE weir::log weir::testing weir::registry_client weir::registry
   weir::export_postgres weir::console)
-target_include_directories(manual_blocks PRIVATE ${PROJECT_SOURCE_DIR}/apps/lib/main/include)
+target_include_directories(manual_blocks PRIVATE ${PROJECT_SOURCE_DIR}/apps/lib/main/include
+                           ${PROJECT_SOURCE_DIR}/apps/lib/input/include)
 # Examples may leave variables unused, but must not ignore errors.
 target_compile_options(manual_blocks PRIVATE -O0 -g0 -Werror=unused-result -Werror=return-type
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)  # #line makes g++ treat the blocks as headers

@@ -9,7 +9,8 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TARGETS = {"weir_runtime", "weir_log", "weir_state", "weir_operators", "weir_cli_base", "weir_word_count"}
+TARGETS = {"weir_runtime", "weir_log", "weir_state", "weir_operators", "weir_input_text", "weir_cli_base",
+           "weir_word_count"}
 
 
 def compilations(preset):

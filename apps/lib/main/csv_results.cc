@@ -1,8 +1,8 @@
 #include "apps/lib/main/csv_results.h"
 
-#include "apps/cli/escape.h"
 #include "apps/lib/export/core/cell_text.h"
-#include "apps/lib/export/core/json_splitter.h"
+#include "apps/lib/input/json/json_splitter.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <weir/state/internal/type_layout.h>

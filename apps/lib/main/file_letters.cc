@@ -1,6 +1,6 @@
 #include "apps/lib/main/file_letters.h"
 
-#include "apps/cli/escape.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 #include "apps/lib/main/file_options.h"
 
-#include "apps/input/format_options.h"
-#include "apps/input/member_key.h"
+#include "apps/cli/format_options.h"
+#include "apps/lib/input/member_key.h"
 
 #include <weir/runtime/http_settings.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/input/notices.h"
+#include "apps/lib/input/notices.h"
 #include "apps/lib/main/history_log.h"
 
 #include <weir/operators/internal/user_topics.h>

@@ -1,7 +1,7 @@
 #include "apps/lib/main/load_command.h"
 
-#include "apps/cli/history_config.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/lib/import/core/history_config.h"
 
 #include <fmt/format.h>
 

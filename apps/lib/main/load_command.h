@@ -1,8 +1,8 @@
 #pragma once
 
+#include "apps/cli/backfill.h"
 #include "apps/cli/bell.h"
 #include "apps/cli/log_handle.h"
-#include "apps/input/backfill.h"
 #include "apps/lib/main/file_options.h"
 
 #include <weir/runtime/memory_budget.h>

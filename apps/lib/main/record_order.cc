@@ -1,6 +1,6 @@
 #include "apps/lib/main/record_order.h"
 
-#include "apps/input/object_splitter.h"
+#include "apps/lib/input/object_splitter.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <weir/runtime/endian.h>

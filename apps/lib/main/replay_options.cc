@@ -1,7 +1,7 @@
 #include "apps/lib/main/replay_options.h"
 
-#include "apps/cli/iso_time.h"
-#include "apps/input/date_text.h"
+#include "apps/lib/input/date_text.h"
+#include "apps/lib/input/iso_time.h"
 
 #include <weir/operators/internal/time_zone.h>
 #include <weir/runtime/logger.h>

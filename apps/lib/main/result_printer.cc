@@ -1,7 +1,7 @@
 #include "apps/lib/main/result_printer.h"
 
-#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/csv_results.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/record_order.h"

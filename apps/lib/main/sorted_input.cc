@@ -1,10 +1,10 @@
 #include "apps/lib/main/sorted_input.h"
 
-#include "apps/cli/escape.h"
+#include "apps/cli/format_options.h"
 #include "apps/cli/sorted_rows.h"
-#include "apps/input/format_options.h"
-#include "apps/input/input_paths.h"
-#include "apps/lib/main/file_records.h"
+#include "apps/lib/input/file_records.h"
+#include "apps/lib/input/input_paths.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <fmt/format.h>

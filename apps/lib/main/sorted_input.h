@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/input/notices.h"
+#include "apps/lib/input/notices.h"
 #include "apps/lib/main/line_batches.h"
 #include "apps/lib/main/spool.h"
 

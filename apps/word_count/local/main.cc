@@ -2,9 +2,9 @@
 // server nor the optional components, which keeps the first build short.
 #include "apps/cli/bell.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/cli/history_config.h"
 #include "apps/cli/output.h"
 #include "apps/cli/program.h"
+#include "apps/lib/import/core/history_config.h"
 #include "apps/word_count/pipeline.h"
 #include "apps/word_count/text_feeder.h"
 #include "apps/word_count/word_table.h"

@@ -1,6 +1,6 @@
 #include "apps/lib/export/core/cell_text.h"
 
-#include "apps/lib/export/core/json_splitter.h"
+#include "apps/lib/input/json/json_splitter.h"
 
 #include <weir/runtime/json_text.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/lib/export/core/field_converter.h"
-#include "apps/lib/export/core/json_splitter.h"
+#include "apps/lib/input/json/json_splitter.h"
 
 #include <weir/export/export.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/lib/export/core/text_arena.h"
+#include "apps/lib/input/json/text_arena.h"
 
 #include <weir/export/destination.h>
 #include <weir/state/schemas/connect_decoder.h>

@@ -1,8 +1,8 @@
 #include "apps/lib/export/postgres/copy_cell.h"
 
 #include "apps/lib/export/core/cell_text.h"
-#include "apps/lib/export/core/json_splitter.h"
 #include "apps/lib/export/postgres/rounding.h"
+#include "apps/lib/input/json/json_splitter.h"
 
 #include <weir/runtime/iso_8601.h>
 #include <weir/runtime/json_text.h>

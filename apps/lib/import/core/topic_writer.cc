@@ -1,6 +1,6 @@
 #include "apps/lib/import/core/topic_writer.h"
 
-#include "apps/cli/history_config.h"
+#include "apps/lib/import/core/history_config.h"
 #include "apps/lib/import/core/stale_keys.h"
 
 #include <weir/runtime/internal/current_metadata.h>

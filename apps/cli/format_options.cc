@@ -1,0 +1,70 @@
+#include "apps/cli/format_options.h"
+
+#include "apps/lib/input/date_text.h"
+#include "apps/lib/input/text/escape.h"
+
+#include <weir/operators/internal/time_zone.h>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace weir::cli {
+namespace {
+
+Status check_choice(std::string_view option, const std::string& value,
+                    std::initializer_list<std::string_view> choices) {
+  if (value.empty() || std::ranges::count(choices, value) > 0) {
+    return {};
+  }
+  return Error(Errc::kInvalidArgument,
+               fmt::format("{} takes one of {}, not '{}'", option,
+                           fmt::join(choices.begin(), choices.end(), ", "), escaped(value)));
+}
+
+}  // namespace
+
+std::vector<CLI::Option*> add_format_options(CLI::App& command, FileFormat& format) {
+  const auto add = [&command](const char* name, std::string& value, const char* type,
+                              const char* help) {
+    return command.add_option(name, value, help)->type_name(type);
+  };
+  return {add("--time-zone", format.time_zone, "ZONE",
+              "Zone of the times without an offset, such as Europe/Berlin (default: UTC, with a "
+              "warning)"),
+          add("--date-format,--time-format", format.date_format, "FORMAT",
+              "Dates and times: mdy, dmy, ymd or a strptime pattern (default: detected)"),
+          add("--time-unit", format.time_unit, "s|ms|us|ns|spreadsheet",
+              "Unit of the times that are written as numbers"),
+          add("--delimiter", format.delimiter, "CHAR", "Delimiter of CSV (default: detected)")
+              ->transform([](const std::string& text) { return text == "\\t" ? "\t" : text; }),
+          add("--decimal-mark", format.decimal_mark, "point|comma",
+              "Decimal mark of CSV (default: detected)"),
+          add("--encoding", format.encoding, "NAME",
+              "Encoding, such as windows-1252; binary keeps all bytes (default: UTF-8 or UTF-16)")};
+}
+
+Status check_format(const FileFormat& format) {
+  WEIR_TRY(check_choice("--input-format", format.input_format, {"csv", "jsonl", "text"}));
+  WEIR_TRY(check_choice("--decimal-mark", format.decimal_mark, {"point", "comma"}));
+  WEIR_TRY(check_choice("--time-unit", format.time_unit, {"s", "ms", "us", "ns", "spreadsheet"}));
+  if (format.delimiter.size() > 1 || format.delimiter.find_first_of("\"\r\n ") == 0) {
+    return Error(Errc::kInvalidArgument,
+                 "--delimiter takes one ASCII character other than a space or a quotation mark");
+  }
+  if (!format.date_format.empty() && !is_date_format(format.date_format)) {
+    return Error(Errc::kInvalidArgument,
+                 "--date-format takes mdy, dmy, ymd or a strptime pattern such as %d.%m.%Y");
+  }
+  if (!format.time_zone.empty() && !internal::TimeZone::load(format.time_zone)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("unknown time zone '{}'; --time-zone takes UTC or a name from "
+                             "/usr/share/zoneinfo, such as America/New_York",
+                             escaped(format.time_zone)));
+  }
+  return {};
+}
+
+}  // namespace weir::cli

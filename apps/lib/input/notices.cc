@@ -1,0 +1,71 @@
+#include "apps/lib/input/notices.h"
+
+#include "apps/lib/input/text/escape.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::array<std::pair<unsigned, std::string_view>, 6> kNoteTexts{{
+    {CellValue::kTextAmongNumbers, "; if it stands for no value, set --null-marker to it"},
+    {CellValue::kAssumedPoint, "; if the point groups digits, set --decimal-mark comma"},
+    {CellValue::kShortYear,
+     "; two-digit years mean 1969 to 2068, so give any other year four digits"},
+    {CellValue::kRepeatedTime,
+     "; the clocks show this time twice, and the earlier is taken, so add an offset to the later"},
+    {CellValue::kSkippedTime, "; the clocks skip this time, so check --time-zone"},
+    {CellValue::kOtherUnit,
+     "; in the unit of its member it is no plausible time, so set --time-unit or --date-format"},
+}};
+
+}  // namespace
+
+std::string shown_cell(std::string_view text) {
+  constexpr std::size_t kShownBytesMax = 200;
+  return escaped(text.substr(0, kShownBytesMax));
+}
+
+std::string Notices::place(std::uint64_t line) const {
+  return file_.empty() ? fmt::format("line {}", line) : fmt::format("{}:{}", file_, line);
+}
+
+void Notices::warn(std::string_view kind, std::uint64_t line, std::string_view text) {
+  constexpr std::uint64_t kWarningsMax = 20;
+  const std::uint64_t count = ++counts_[std::string(kind)];
+  if (count <= kWarningsMax) {
+    sink_(fmt::format("{}: {}", place(line), text));
+  } else if (count == kWarningsMax + 1) {
+    sink_(fmt::format("{}: further warnings about {} are omitted", place(line), kind));
+  }
+}
+
+void Notices::note(std::uint64_t line, std::string_view name, std::string_view cell,
+                   const CellValue& value) {
+  if (value.notes == 0) {
+    return;
+  }
+  auto known = notes_.find(name);
+  if (known == notes_.end()) {
+    known = notes_.emplace(name, 0).first;
+  }
+  const unsigned notes = value.notes & ~known->second;
+  if (notes == 0) {
+    return;
+  }
+  known->second |= notes;
+  std::string text = fmt::format("{}: {}: '{}' is read as {}, and later cells likewise",
+                                 place(line), name, shown_cell(cell), shown_cell(value.json));
+  for (const auto& [note, remedy] : kNoteTexts) {
+    text += (notes & note) != 0 ? remedy : "";
+  }
+  if ((notes & CellValue::kNoOffset) != 0) {
+    text += "; it has no offset, so UTC is assumed; set --time-zone to the zone of the file";
+    text += likely_zone_.empty() ? "" : ", which for the program's windows is " + likely_zone_;
+  }
+  sink_(text);
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,87 @@
+#pragma once
+
+#include "apps/lib/input/text_buffer.h"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace weir::cli {
+
+// The JSON for a cell of CSV or a member of a JSON object.
+struct CellValue {
+  // Why the user is told, as bits: another reading is conceivable.
+  enum Note : unsigned {
+    kRespelled = 1U << 0U,
+    kTextAmongNumbers = 1U << 1U,
+    kAssumedPoint = 1U << 2U,
+    kShortYear = 1U << 3U,
+    kNoOffset = 1U << 4U,
+    kRepeatedTime = 1U << 5U,
+    kSkippedTime = 1U << 6U,
+    kOtherUnit = 1U << 7U,
+  };
+
+  std::string json;
+  unsigned notes = 0;
+};
+
+// The same for a usual cell, which needs neither escapes nor memory of its own.
+struct CellText {
+  std::string_view text;   // empty if the cell is not usual
+  bool is_string = false;  // the JSON has the text in quotation marks
+  unsigned notes = 0;
+
+  [[gnu::always_inline]] void append_to(TextBuffer& json) const {
+    if (is_string) {
+      json.append('"');
+    }
+    json.append(text);
+    if (is_string) {
+      json.append('"');
+    }
+  }
+  CellValue value() const {
+    const std::string_view mark = is_string ? "\"" : "";
+    return {std::string(mark).append(text).append(mark), notes};
+  }
+};
+
+// The first 200 bytes of a user's text, escaped for a message.
+std::string shown_cell(std::string_view text);
+
+// Warns about the choices that the readers of one command make. A folder of similar files causes
+// each warning once. Threading: confined to its owner.
+class Notices {
+ public:
+  using Sink = std::function<void(const std::string&)>;
+
+  // `likely_zone`: what the warning about times without an offset suggests; may be empty.
+  explicit Notices(Sink sink, std::string likely_zone = {})
+      : sink_(std::move(sink)), likely_zone_(std::move(likely_zone)) {}
+
+  void set_file(std::string name) { file_ = std::move(name); }
+  // "FILE:3", or "line 3" without a file.
+  std::string place(std::uint64_t line) const;
+  const std::string& likely_zone() const { return likely_zone_; }
+
+  // Bounds: 20 warnings for each `kind`, and then one that says so.
+  void warn(std::string_view kind, std::uint64_t line, std::string_view text);
+  // For what concerns no single line.
+  void warn(const std::string& text) const { sink_(text); }
+  // Warns about the notes that this column or member has not had before.
+  void note(std::uint64_t line, std::string_view name, std::string_view cell,
+            const CellValue& value);
+
+ private:
+  Sink sink_;
+  std::string likely_zone_;
+  std::string file_;
+  std::map<std::string, unsigned, std::less<>> notes_;        // by name
+  std::map<std::string, std::uint64_t, std::less<>> counts_;  // by kind
+};
+
+}  // namespace weir::cli

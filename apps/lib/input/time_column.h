@@ -1,0 +1,88 @@
+#pragma once
+
+#include "apps/lib/input/date_text.h"
+#include "apps/lib/input/notices.h"
+
+#include <weir/main/file_format.h>
+#include <weir/operators/internal/time_zone.h>
+#include <weir/runtime/iso_8601.h>
+#include <weir/runtime/result.h>
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace weir::cli {
+
+// The seconds that a time in digits counts, as a fraction.
+struct TimeUnit {
+  std::int64_t numerator = 1;
+  std::int64_t denominator = 1;
+  bool is_epoch = false;  // the member reads any count, also with a fraction or in nanoseconds
+};
+
+// How the files of one command spell times.
+struct TimeSpelling {
+  // Requires: check_format() accepts `format`.
+  static TimeSpelling of(const FileFormat& format, const Notices& notices);
+
+  std::string date_format;                         // as for read_date()
+  std::string unit;                                // as FileFormat::time_unit
+  std::shared_ptr<const internal::TimeZone> zone;  // null: none was given
+  bool days_need_zone = false;                     // the program has windows in a time zone
+};
+
+// Converts the dates and times of one column or member to JSON.
+class TimeColumn {
+ public:
+  enum class Kind { kInstant, kLocalTime, kDate };
+
+  // `unit` is that of a struct's member. Without it, convert() returns no JSON for what is no time.
+  TimeColumn(Kind kind, std::optional<TimeUnit> unit, TimeSpelling spelling);
+
+  // Takes the order of day and month, and the meaning of numbers, from a sample.
+  void learn(std::span<const std::string* const> cells);
+  // Errors: kInvalidArgument if an option must decide, kInvalidRecord; both name the option.
+  Result<CellValue> convert(const std::string& cell);
+  // What convert() makes of ISO 8601 and of plausible counts of the member's unit. The text is the
+  // cell, or is valid until the next call.
+  CellText convert_usual(std::string_view cell);
+
+ private:
+  enum class DateOrder { kUnknown, kMonthFirst, kDayFirst, kMixed };
+  // What the numbers so far have counted, if a unit's time was not plausible.
+  enum class Counting { kUnknown, kOwnUnit, kOtherUnit, kSpreadsheetDays };
+  struct Count;
+
+  static std::optional<Count> read_count(const std::string& cell);
+  Result<CellValue> convert_count(const std::string& cell, const Count& count);
+  Result<CellValue> convert_in_unit(const std::string& cell, const Count& count, TimeUnit given);
+  Result<CellValue> counted_time(const std::string& cell, const Count& count, TimeUnit unit,
+                                 unsigned notes);
+  std::optional<CellValue> other_reading(const std::string& cell, const Count& count);
+  Result<CellValue> convert_text(const std::string& cell);
+  void learn_order(const DateReadings& readings);
+  CellText convert_iso(std::string_view cell);
+  unsigned move_to_utc(std::chrono::seconds& time);
+  CellText to_text(internal::Iso8601Time time, bool has_zone, unsigned notes);
+  CellValue to_value(internal::Iso8601Time time, bool has_zone, unsigned notes);
+
+  Kind kind_;
+  std::optional<TimeUnit> unit_;
+  TimeSpelling spelling_;
+  bool has_pattern_;
+  // The counts of `unit_` that are read as they are: from the first, and below the second.
+  std::pair<std::int64_t, std::int64_t> usual_counts_;
+  // The last local day that was far from a change of the clocks, and the zone's offset on it.
+  std::optional<std::chrono::days> steady_day_;
+  std::chrono::seconds steady_offset_{};
+  std::array<char, 16 + kClockTextBytesMax> text_{};
+  DateOrder order_ = DateOrder::kUnknown;
+  Counting counting_ = Counting::kUnknown;
+};
+
+}  // namespace weir::cli
