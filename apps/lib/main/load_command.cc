@@ -1,7 +1,7 @@
 #include "apps/lib/main/load_command.h"
 
-#include "apps/cli/history_config.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/lib/import/core/history_config.h"
 
 #include <fmt/format.h>
 
@@ -151,8 +151,8 @@ void FileLoad::await_turn(Timestamp event_time) {
 // The records get the time of the clock, so that retention counts from now. Untimed files follow
 // each other, as they do with --read.
 Status FileLoad::send(Target& target, const SortedInput::Record& record) {
-  if (files_.speed > 0 && record.event_time >= 0) {
-    await_turn(record.event_time);
+  if (files_.speed > 0 && record.event_time.timestamp >= 0) {
+    await_turn(record.event_time.timestamp);
   }
   if (stop_) {
     return Error(Errc::kClosed, "interrupted");

@@ -1,10 +1,10 @@
 #include "apps/lib/main/sorted_input.h"
 
-#include "apps/cli/escape.h"
+#include "apps/cli/format_options.h"
 #include "apps/cli/sorted_rows.h"
-#include "apps/input/format_options.h"
-#include "apps/input/input_paths.h"
-#include "apps/lib/main/file_records.h"
+#include "apps/lib/input/file_records.h"
+#include "apps/lib/input/input_paths.h"
+#include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <fmt/format.h>
@@ -16,6 +16,8 @@
 
 namespace weir::main_program {
 namespace {
+
+using internal::ExactTime;
 
 bool needs_probe(const internal::UserTopic& topic) {
   return topic.value_layout != "string" || topic.has_payload_time || topic.has_own_time_function;
@@ -62,6 +64,13 @@ Status SortedInput::read(const std::vector<InputSource>& sources) {
   }
   for (const auto& [topic, format] : formats) {
     WEIR_TRY(check_times(topic, *format));
+    if (const internal::UserTopic& input = topics_.inputs.at(topic);
+        !input.has_payload_time && !input.time_user.empty()) {
+      notices_.warn(fmt::format(
+          "{} uses event time, but the rows of topic {} have none, so their times are invented; "
+          "name the time in the source, as in from(topic, &Row::at)",
+          input.time_user, topic));
+    }
   }
   return {};
 }
@@ -89,7 +98,7 @@ Status SortedInput::read_source(const InputSource& source) {
                   cli::input_paths(source.file.path, notices_));
   for (const std::string& path : paths) {
     files_.push_back(path == "-" ? "stdin" : cli::escaped(path));
-    previous_time_ = kNoTimestamp;
+    previous_time_ = {};
     Status read = read_file_records(path, type, source.file.format, notices_, queue);
     WEIR_TRY(as_rejected_input(batches.finish()));  // its lines precede that of the reader's error
     WEIR_TRY(std::move(read));
@@ -115,7 +124,7 @@ LineBatches::Decode SortedInput::decoder(const FileInput& file) const {
       line.key = *std::move(key);
     }
     const RecordView record{key_of(line), value, Offset(line.number), timestamp_of(line), {}};
-    line.time = probe ? probe(record, partition, &serdes_) : record.timestamp;
+    line.time = probe ? probe(record, partition, &serdes_) : ExactTime{record.timestamp};
   };
 }
 
@@ -150,7 +159,7 @@ Status SortedInput::skip(const Error& problem, std::uint64_t line) {
 
 // A record that the error policies let pass stays after its predecessor. The application skips it,
 // counts it and writes its dead letter.
-Result<Timestamp> SortedInput::time_of(const Target& target, const Result<Timestamp>& time) {
+Result<ExactTime> SortedInput::time_of(const Target& target, const Result<ExactTime>& time) {
   if (!time.ok() && time.error().code() == Errc::kHandlerThrew) {
     if (policies_.processing == ErrorResponse::kFail) {
       return Error(Errc::kHandlerThrew,
@@ -162,24 +171,24 @@ Result<Timestamp> SortedInput::time_of(const Target& target, const Result<Timest
     const bool becomes_dead_letter = policies_.deserialization == ErrorResponse::kContinue &&
                                      !policies_.dead_letter_topic.empty();
     WEIR_TRY(becomes_dead_letter ? Status() : time.status());
-  } else if (*time < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
+  } else if (time->timestamp < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
     return Error(Errc::kInvalidTimestamp,
                  "its event time is before 1970; correct it, or skip such records with --config "
                  "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp");
-  } else if (*time >= 0 && target.has_payload_time) {
-    target.totals.earliest = std::min(target.totals.earliest, *time);
-    target.totals.latest = std::max(target.totals.latest, *time);
+  } else if (time->timestamp >= 0 && target.has_payload_time) {
+    target.totals.earliest = std::min(target.totals.earliest, time->timestamp);
+    target.totals.latest = std::max(target.totals.latest, time->timestamp);
     previous_time_ = *time;
   }
   return previous_time_;
 }
 
 Status SortedInput::add(const Target& target, const InputLine& line, std::string_view value) {
-  WEIR_TRY_ASSIGN(const Timestamp event_time, time_of(target, line.time));
+  WEIR_TRY_ASSIGN(const ExactTime event_time, time_of(target, line.time));
   ++target.totals.records;
   target.totals.bytes += value.size();
   target.totals.has_keys = target.totals.has_keys || line.key.has_value();
-  const Timestamp time = target.keeps_order ? kNoTimestamp : event_time;
+  const ExactTime time = target.keeps_order ? ExactTime() : event_time;
   is_sorted_ = is_sorted_ && time >= std::exchange(latest_time_, time);
   return records_.append({key_of(line), value, timestamp_of(line), {}}, time);
 }
@@ -254,7 +263,7 @@ Status SortedInput::drain_as_written(const Visitor& visit) {
   Spool records = std::exchange(records_, Spool());
   for (Offset offset(0); offset < records.end(); records.drop_before(offset)) {
     RecordBlock block;
-    std::vector<Timestamp> times;
+    std::vector<ExactTime> times;
     WEIR_TRY(records.read(offset, block, &times).status());
     for (std::size_t i = 0; i < times.size(); ++i) {
       const RecordView& record = block.records[i];
@@ -276,16 +285,18 @@ Status SortedInput::drain(const Visitor& visit) {
   WEIR_TRY(drain_as_written([&](const Record& record) {
     // The row begins with its rank: the time and the offset.
     row.clear();
-    append_signed_rank(row, record.event_time);
+    append_signed_rank(row, record.event_time.timestamp);
+    append_unsigned(row, static_cast<std::uint64_t>(record.event_time.nanos));
     append_unsigned(row, offset++);
     append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
     append_nullable_field(row, record.key);
     row += record.value;
-    return rows.add(ByteView(row).substr(0, 2 * sizeof(Timestamp)), row);
+    return rows.add(ByteView(row).substr(0, 3 * sizeof(Timestamp)), row);
   }));
   Status visited;
   WEIR_TRY(rows.drain([&](ByteView sorted) {
-    const auto event_time = static_cast<Timestamp>(take_unsigned(sorted) ^ kSignBit);
+    const ExactTime event_time{static_cast<Timestamp>(take_unsigned(sorted) ^ kSignBit),
+                               static_cast<std::int32_t>(take_unsigned(sorted))};
     const Offset from(static_cast<std::int64_t>(take_unsigned(sorted)));
     const auto timestamp = static_cast<Timestamp>(take_unsigned(sorted));
     const NullableBytes key = take_nullable_field(sorted);

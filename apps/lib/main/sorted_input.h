@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/input/notices.h"
+#include "apps/lib/input/notices.h"
 #include "apps/lib/main/line_batches.h"
 #include "apps/lib/main/spool.h"
 
@@ -37,7 +37,7 @@ class SortedInput {
     NullableBytes key;
     ByteView value;
     Timestamp timestamp = kNoTimestamp;
-    Timestamp event_time = kNoTimestamp;  // by which it was sorted, if it has one
+    internal::ExactTime event_time = {};  // by which it was sorted, if it has one
   };
 
   // A record's timestamp is `first_timestamp` plus `step_ms` times its number in the files.
@@ -91,7 +91,8 @@ class SortedInput {
   std::size_t concurrency(const InputSource& source) const;
   Status add(const Target& target, const InputLine& line, std::string_view value);
   Status skip(const Error& problem, std::uint64_t line);
-  Result<Timestamp> time_of(const Target& target, const Result<Timestamp>& time);
+  Result<internal::ExactTime> time_of(const Target& target,
+                                      const Result<internal::ExactTime>& time);
   Status drain_as_written(const Visitor& visit);
   void note_origin(std::uint64_t line);
   Status check_times(const std::string& topic, const FileFormat& format) const;
@@ -109,8 +110,8 @@ class SortedInput {
   std::map<std::int64_t, Origin> origins_;  // by the number of the first record
   std::int64_t count_ = 0;
   std::uint64_t skipped_ = 0;
-  Timestamp previous_time_ = kNoTimestamp;  // in this file
-  Timestamp latest_time_ = kNoTimestamp;    // by which records are sorted
+  internal::ExactTime previous_time_;  // in this file
+  internal::ExactTime latest_time_;    // by which records are sorted
   bool is_sorted_ = true;
 };
 

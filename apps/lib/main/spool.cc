@@ -15,7 +15,7 @@ constexpr std::uint32_t kNullSize = UINT32_MAX;
 // The key, the value and the headers follow it.
 struct SpooledHead {
   Timestamp timestamp;
-  Timestamp event_time;
+  internal::ExactTime event_time;
   std::uint32_t key_size;
   std::uint32_t value_size;
   std::uint32_t headers_size;
@@ -33,7 +33,7 @@ NullableBytes take_spooled(const char*& at, std::uint32_t size) {
 
 }  // namespace
 
-Status Spool::append(const RecordRef& record, Timestamp event_time) {
+Status Spool::append(const RecordRef& record, internal::ExactTime event_time) {
   const ByteView headers = record.headers.encoded();
   const SpooledHead head{record.timestamp,
                          event_time,
@@ -92,7 +92,7 @@ Result<std::shared_ptr<const std::string>> Spool::load(const Chunk& chunk) const
 }
 
 Result<std::size_t> Spool::read(Offset from, RecordBlock& block,
-                                std::vector<Timestamp>* event_times) {
+                                std::vector<internal::ExactTime>* event_times) {
   WEIR_TRY(from.value() >= sealed_end_ ? seal() : Status());
   const Chunk& chunk = *std::ranges::upper_bound(chunks_, from.value(), {}, &Chunk::end);
   WEIR_TRY_ASSIGN(std::shared_ptr<const std::string> bytes, load(chunk));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/exact_time.h>
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/record.h>
 
@@ -34,13 +35,13 @@ class Spool {
   Offset start() const { return Offset(chunks_.empty() ? sealed_end_ : chunks_.front().first); }
   Offset end() const { return Offset(end_); }
 
-  Status append(const RecordRef& record, Timestamp event_time = kNoTimestamp);
+  Status append(const RecordRef& record, internal::ExactTime event_time = {});
   // Takes offsets without records. Requires: there are no others.
   void skip(std::size_t count) { sealed_end_ = end_ += static_cast<std::int64_t>(count); }
   // Fills `block` with the records of one chunk, and `event_times` with theirs unless it is null.
   // Returns their size in bytes. Requires: start() <= from < end().
   Result<std::size_t> read(Offset from, RecordBlock& block,
-                           std::vector<Timestamp>* event_times = nullptr);
+                           std::vector<internal::ExactTime>* event_times = nullptr);
   // Frees the chunks that end before `offset`.
   void drop_before(Offset offset);
 
