@@ -44,7 +44,7 @@ bool StoreBinding::check_write(const Result<bool>& accepted, Timestamp row_time)
     return false;
   }
   if (!*accepted) {
-    core_->site().drop(DropReason::kLate, core_->flow_for(kNoTimestamp, {}));
+    core_->site().drop(DropReason::kLate, core_->flow_for(kNoTimestamp, {}, {}));
     core_->site().task.late_records().add(lateness_in(*store_, LateKind::kWrite, row_time));
   }
   return *accepted;

@@ -33,7 +33,6 @@ inline void add_takings(weir::StreamBuilder& builder) {
           [](const CafeOrder& order, const Takings& sum) {
             return Takings{.cents = sum.cents + order.cents, .orders = sum.orders + 1};
           })
-      .to_stream()
       .to(kTakings);
 }
 

@@ -23,7 +23,6 @@ inline weir::Topology revenue_by_item() {
       .aggregate(
           kTotals, [] { return std::int64_t{0}; },
           [](const Sale& sale, std::int64_t total) { return total + sale.cents; })
-      .to_stream()
       .to(kRevenue);
   return std::move(builder).build();
 }

@@ -27,5 +27,10 @@ TEST(WordsOf, AgreesWithAStreamOnSeededText) {
   }
 }
 
+TEST(UnicodeWords, IgnoresPunctuationNoBreakSpacesAndCase) {
+  const std::vector<std::string> expected{"пьер", "и", "пьер", "tür_2", "οδοσ", "οδοσ"};
+  EXPECT_EQ(unicode_words("«Пьер»\u00a0и ПЬЕР,—TÜR_2… ΟΔΟΣ οδος."), expected);
+}
+
 }  // namespace
 }  // namespace weir
