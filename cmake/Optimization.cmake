@@ -43,7 +43,7 @@ endif()
 set(weir_cold_sources
   "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
   "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)" "^apps/console_demo/"
-  "^apps/examples/(avro_orders|cafe|chat_bot|doors|price_bars|quoted_trades|sales|webhooks)"
+  "^apps/examples/(avro_orders|cafe|chat_bot|doors|first_visits|price_bars|quoted_trades|sales|webhooks)"
   "^apps/lib/(console|registry)/" "^apps/lib/report/(app|cluster_|dead_|diagnos|finding|group_|log_|offset_|session_|topic_)"
   "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
   "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|import|serve|topic_(delete|grow))_command)"
