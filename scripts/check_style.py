@@ -15,16 +15,19 @@ import wrap_markdown
 LIBRARIES = ("runtime", "log", "state", "operators")
 CODE = LIBRARIES + ("apps", "bench", "tests")
 LINES_MAX = 800
-DATA_MEMBERS_MAX = 30  # of a class; a struct of options can only grow, because it is part of the API
+DATA_MEMBERS_MAX = 30  # of a class or struct; options can only grow, because they are part of the API
 # The classes that have more, with their present numbers. Split a class instead of raising its number.
 LARGE_CLASSES = {
     ("log/storage/partition/local_partition.h", "LocalPartition"): 53,
     ("log/storage/segment/segment.h", "Segment"): 31,
     ("log/storage/wal/write_ahead_log.cc", "WriteAheadLog::Core"): 38,
     ("operators/app/app_core.h", "AppCore"): 40,
+    ("operators/plan/plan.h", "PlanNode"): 40,
     ("operators/task/task.h", "Task"): 39,
+    ("runtime/lane/dispatcher.h", "Partition"): 39,
     ("runtime/lane/lane_shard.h", "LaneShard"): 31,
     ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 46,
+    ("state/schemas/json_schema_node.h", "JsonSchemaNode"): 34,
 }
 SKIPPED_FOLDERS = {"data", "released", "__pycache__"}
 QUOTES_THE_RULES = ("scripts/check_style.py", "tests/scripts/")
@@ -94,7 +97,7 @@ LITERAL = re.compile(r'R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])
 DIRECTIVE = re.compile(r"^[ \t]*#(?:.*\\\n)*.*", re.MULTILINE)
 DECORATION = re.compile(r"\b(?:public|protected|private)\s*:|\[\[.*?\]\]|\b(?:WEIR_\w+|alignas|decltype)\([^()]*\)")
 TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>")
-CLASS_HEAD = re.compile(r"\s*(?:template\s*)?class\s+([\w:]+)(?:\s+final)?\s*(?::[^:].*)?", re.DOTALL)
+CLASS_HEAD = re.compile(r"\s*(?:template\s*)?(?:class|struct)\s+([\w:]+)(?:\s+final)?\s*(?::[^:].*)?", re.DOTALL)
 NO_DATA = re.compile(r"\b(?:static|using|typedef|friend|template|operator)\b|^\s*(?:(?:class|struct|enum)\b|$)")
 POINTER_DECLARATOR = re.compile(r"[^(]*\(\s*[\w:]*\*\s*\w+\)\s*\(")
 FURTHER_DECLARATOR = re.compile(r",\s*[*&]?\w+\s*(?=[=,{]|$)")
@@ -176,7 +179,7 @@ def classes_in(code: str) -> Iterator[tuple[int, str, int]]:
             statements = [""]
         elif token.group() == "}" and blocks:
             head, start, outer = blocks.pop()
-            if "class" in head and (found := CLASS_HEAD.fullmatch(bare(head))):
+            if ("class" in head or "struct" in head) and (found := CLASS_HEAD.fullmatch(bare(head))):
                 yield code.count("\n", 0, start) + 1, found[1], sum(map(count_data_members, statements))
             statements = outer
             statements[-1] = head + "{}" if CONTINUATION.match(code, token.end()) else ""
@@ -187,7 +190,9 @@ def classes_in(code: str) -> Iterator[tuple[int, str, int]]:
 
 
 def check_classes(path: pathlib.PurePosixPath, code: str) -> Iterator[tuple[int, str]]:
-    for line, name, members in classes_in(code) if "class" in code else ():
+    for line, name, members in classes_in(code):
+        if name.endswith(("Options", "Settings", "Config")):
+            continue
         allowed = LARGE_CLASSES.get((str(path), name), DATA_MEMBERS_MAX)
         if members > allowed:
             yield line, f"{name} has {members} data members: the limit is {allowed}, move some to a class of their own"

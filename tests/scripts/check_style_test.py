@@ -109,7 +109,7 @@ class CheckStyle(unittest.TestCase):
 
     def test_a_class_has_at_most_30_data_members(self):
         for head in ["class Big", "class A::Big final : public B<int>, C", "template <class T = int>\nclass Big",
-                     'class WEIR_CAPABILITY("x") Big', "class [[nodiscard]] Big"]:
+                     'class WEIR_CAPABILITY("x") Big', "class [[nodiscard]] Big", "struct Big"]:
             self.assert_allowed("log/x.cc", class_with(30, head=head))
             self.assert_refused("log/x.cc", class_with(31, head=head), 2 + head.count("\n"), "Big has 31 data members")
         self.assert_refused("log/x.cc", f"namespace a {{ class Outer {{ {class_with(31)} }}; }}\n", 2, "limit is 30")
