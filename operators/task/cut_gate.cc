@@ -1,5 +1,7 @@
 #include "operators/task/cut_gate.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <functional>
 #include <string_view>
@@ -68,6 +70,7 @@ void CutGate::update() {
 }
 
 void CutGate::provide(std::unique_ptr<KeysBelowCut> keys) {
+  WEIR_ASSERT(wanted_.has_value());
   keys_[*std::exchange(wanted_, std::nullopt)] = std::move(keys);
   fifos_.set_stalled(false);
 }
@@ -109,6 +112,7 @@ std::size_t CutGate::admit_past(const Cut& cut, std::size_t child,
     fifos_.set_stalled(true);
     return 0;
   }
+  WEIR_ASSERT(needed <= cut.offset);  // or the child would wait for a record that may never come
   children_.at(child).blocker = {cut.parent, needed};
   fifos_.set_blocker(child, cut.parent);
   return 0;

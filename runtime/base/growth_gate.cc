@@ -1,6 +1,7 @@
 #include "runtime/base/growth_inference.h"
 #include "runtime/base/growth_stages.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/growth_gate.h>
 #include <weir/runtime/internal/growth_record.h>
 #include <weir/runtime/internal/partition_scanner.h>
@@ -56,6 +57,7 @@ std::vector<KeyMove> moves_to(PartitionId partition, const std::vector<GrowthSta
     const auto older =
         std::find_if_not(stage, stages.rend(), std::mem_fn(&GrowthStage::is_multiple));
     moves.push_back({*stage, partition, std::prev(older)->from});
+    WEIR_ASSERT(moves.back().parent() < partition);
     partition = moves.back().parent();
   }
   return moves;
@@ -220,6 +222,7 @@ class GrowthGate::State {
             .first->second;
     if (finished < approach.reached_from && approach.asked.is_older(kGateAskInterval, now)) {
       WEIR_TRY(probe({topic_, cut.parent}, finished, approach, now));
+      WEIR_ASSERT(approach.reached_from <= approach.end && approach.end <= cut.offset);
       approach.asked.set(now);
     }
     return finished >= approach.reached_from;
