@@ -2,6 +2,8 @@
 
 #include "apps/weir/mirror_position.h"
 
+#include <weir/runtime/internal/topic_roles.h>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -13,11 +15,11 @@ namespace {
 
 // These topics refer to offsets of their own log, so a copy of them would be wrong.
 bool looks_like_bookkeeping(const TopicDescription& topic) {
-  const auto suffixes = {kMirrorPositionSuffix, ".redriven", "-changelog", "-repartition",
-                         "-session-lane-map",   "-redrive",  "-weir-plans"};
+  using weir::internal::TopicRole;
+  const TopicRole role = weir::internal::role_by_name(topic.name);
   return topic.internal || topic.name.starts_with('_') ||
-         std::ranges::any_of(suffixes,
-                             [&](const char* suffix) { return topic.name.ends_with(suffix); });
+         topic.name.ends_with(kMirrorPositionSuffix) || follows_tasks(role) ||
+         role == TopicRole::kBookkeeping;
 }
 
 // For the other names, only the user knows whether an application owns the topic.

@@ -11,6 +11,7 @@
 #include <weir/operators/application_state.h>
 #include <weir/runtime/internal/growth_record.h>
 #include <weir/runtime/internal/key_sample.h>
+#include <weir/runtime/internal/topic_roles.h>
 
 #include <fmt/format.h>
 
@@ -58,13 +59,11 @@ Status check_not_internal(LogHandle& log, const TopicGrowOptions& options) {
         "processor or lanes write to it",
         name);
   }
-  for (const char* suffix : {"-changelog", "-repartition", "-session-lane-map"}) {
-    if (name.ends_with(suffix) && !options.force) {
-      return growth_refusal(
-          "topic {} has the name of an application's internal topic; grow the application's input "
-          "instead, or add --force if no application owns it",
-          name);
-    }
+  if (internal::follows_tasks(internal::role_by_name(name)) && !options.force) {
+    return growth_refusal(
+        "topic {} has the name of an application's internal topic; grow the application's input "
+        "instead, or add --force if no application owns it",
+        name);
   }
   return {};
 }

@@ -4,6 +4,8 @@
 #include "log/format/metadata/config_records.h"
 #include "log/storage/partition/topic_settings.h"
 
+#include <weir/runtime/internal/topic_roles.h>
+
 #include <fmt/format.h>
 
 #include <ranges>
@@ -85,8 +87,10 @@ bool growth_keeps_order(const TopicImage& topic, std::int32_t partitions) {
 }
 
 bool growth_may_reorder_keys(const TopicImage& topic, std::int32_t partitions) {
-  return !growth_keeps_order(topic, partitions) && !topic.name.ends_with("-changelog") &&
-         !topic.name.ends_with("-session-lane-map") && !topic.name.ends_with("-session-families");
+  using weir::internal::TopicRole;
+  const TopicRole role = weir::internal::role_by_name(topic.name);
+  return !growth_keeps_order(topic, partitions) && role != TopicRole::kChangelog &&
+         role != TopicRole::kSessionProgress;
 }
 
 // A node applies the settings of an announcement before it knows the new partitions, so a growth in

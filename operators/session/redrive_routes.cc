@@ -6,12 +6,12 @@
 #include "operators/upgrade/plan_registry.h"
 
 #include <weir/runtime/internal/job_record.h>
+#include <weir/runtime/internal/topic_roles.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 namespace weir::internal {
 namespace {
@@ -26,12 +26,9 @@ bool writer_reads_redrives(const StoredDeadLetter& letter) {
 
 // A topic from which tasks of `application` read what the application has written itself.
 bool is_repartition_of(const std::string& application, std::string_view topic) {
-  constexpr std::array<std::string_view, 4> kSuffixes{"-repartition", "-timers-topic",
-                                                      "-subscription-registration-topic",
-                                                      "-subscription-response-topic"};
-  return topic.starts_with(application + "-KTABLE-FK-JOIN-SUBSCRIPTION-") ||
-         (topic.starts_with(application + "-") &&
-          std::ranges::any_of(kSuffixes, [&](auto suffix) { return topic.ends_with(suffix); }));
+  const TopicRole role = role_by_name(topic);
+  return topic.starts_with(application + "-") &&
+         (role == TopicRole::kRepartition || role == TopicRole::kTimerRequests);
 }
 
 }  // namespace

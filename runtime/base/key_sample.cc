@@ -1,10 +1,10 @@
 #include <weir/runtime/internal/key_sample.h>
 #include <weir/runtime/internal/partition_scanner.h>
+#include <weir/runtime/internal/topic_roles.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <functional>
 #include <string_view>
@@ -71,11 +71,10 @@ std::optional<KeyHash> KeySample::revealed() const {
 }
 
 bool may_infer_key_hash(const TopicDescription& topic, std::int32_t partitions) {
-  const auto is_suffix = [&topic](const char* suffix) { return topic.name.ends_with(suffix); };
+  const TopicRole role = role_by_name(topic.name);
   return partitions % topic.partitions == 0 && !topic.config.contains(kKeyHashSetting) &&
-         !topic.config.contains("weir.ordered") &&
-         std::ranges::none_of(std::array{"-changelog", "-repartition", "-session-lane-map", ".dlq"},
-                              is_suffix);
+         !topic.config.contains("weir.ordered") && !follows_tasks(role) &&
+         role != TopicRole::kDeadLetters;
 }
 
 Result<MisplacedCount> count_misplaced(Backend& log, const std::string& topic, KeyHash hash,

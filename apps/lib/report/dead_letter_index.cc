@@ -4,6 +4,7 @@
 
 #include <weir/log/internal/log_survey.h>
 #include <weir/log/internal/remote_waits.h>
+#include <weir/runtime/internal/topic_roles.h>
 
 #include <fmt/format.h>
 
@@ -27,7 +28,7 @@ bool is_named_for_letters(const std::map<std::string, TopicDescription>& all,
 bool cannot_have_letters(const TopicDescription& topic) {
   const std::string& name = topic.name;
   return topic.internal || name == "_schemas" || name.ends_with(redriven_topic("")) ||
-         name.ends_with("-changelog") || name.ends_with("-repartition");
+         internal::follows_tasks(internal::role_by_name(name));
 }
 
 // A redriven copy has the same headers, and so can the results that were made from it.

@@ -1,5 +1,7 @@
 #include "log/format/metadata/topic_defaults.h"
 
+#include <weir/runtime/internal/topic_roles.h>
+
 #include <algorithm>
 #include <variant>
 
@@ -100,9 +102,11 @@ TopicConfig inherited_config(std::string_view topic, const TopicConfig& defaults
     return {};
   }
   TopicConfig inherited = defaults;
+  using weir::internal::TopicRole;
+  const TopicRole role = weir::internal::role_by_name(topic);
   // Their records must stay until they are processed, and carry the timestamps of the input.
-  const bool holds_work = topic.ends_with("-repartition") || topic.ends_with(".dlq");
-  if (holds_work || topic.ends_with("-changelog")) {
+  const bool holds_work = role == TopicRole::kRepartition || role == TopicRole::kDeadLetters;
+  if (holds_work || role == TopicRole::kChangelog) {
     inherited.erase("retention.bytes");
     inherited.erase("message.timestamp.type");
     inherited.erase("message.timestamp.before.max.ms");
