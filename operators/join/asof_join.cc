@@ -1,6 +1,7 @@
 #include "operators/join/holding_operator.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/value_history.h"
+#include "operators/task/time_plan.h"
 
 #include <weir/operators/internal/asof_join.h>
 
@@ -21,9 +22,9 @@ struct AsofJoinSpec : JoinSpec {
 class AsofJoin final : public HoldingOperator {
  public:
   AsofJoin(const AsofJoinSpec& spec, const NodeSlot& slot, Wiring& wiring)
-      : HoldingOperator(
-            {"join", spec.periods.grace_ms, GraceBuffer::Rank::kAfterFraction, spec.left}, slot,
-            wiring),
+      : HoldingOperator({"join", spec.periods.grace_ms, GraceBuffer::Rank::kAfterFraction,
+                         spec.left, plan_timing(*slot.plan)[slot.id].lag_ms},
+                        slot, wiring),
         spec_(spec),
         results_(spec.output, slot, wiring),
         history_(wiring.store(slot.stores.back()).store(), bounds_),

@@ -1,6 +1,7 @@
 #include "operators/join/grace_buffer.h"
 
 #include "operators/task/byte_fields.h"
+#include "operators/task/input_fractions.h"
 #include "operators/task/time_plan.h"
 
 #include <algorithm>
@@ -109,7 +110,12 @@ Status visit_buffered(const BufferedKey& row, ByteView bytes, const Flow& cause,
   fields.with_length();
   const NullableBytes value = fields.with_length();
   WEIR_TRY(fields.status(kBufferedRecord));
-  const RecordView source{row.key, value, context.offset, context.timestamp, context.headers};
+  RecordView source{row.key, value, context.offset, context.timestamp, context.headers};
+  std::string as_read;  // a dead letter must keep the fraction for its redrive
+  if (context.exact.nanos != 0) {
+    append_fraction_header(context.exact.nanos, as_read);
+    source.headers = {as_read.append(context.headers.encoded()), context.headers.count() + 1};
+  }
   context.stream_time = cause.record.stream_time;
   flow.key_bytes = row.key;
   flow.has_key_bytes = true;

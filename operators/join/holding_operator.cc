@@ -70,7 +70,8 @@ Status HoldingOperator::hold(const ErasedRecord& record, const Flow& flow) {
 }
 
 Status HoldingOperator::pass(const Flow& flow) {
-  released_ = std::max(released_, flow.record.timestamp - holding_.grace_ms);
+  released_ =
+      std::max(released_, flow.record.timestamp - add_or_max(holding_.grace_ms, holding_.lag_ms));
   return release_.is_paused() ? Status() : release(flow);
 }
 

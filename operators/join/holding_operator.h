@@ -25,6 +25,7 @@ class HoldingOperator : public JoinOperator {
     std::int64_t grace_ms = 0;
     GraceBuffer::Rank rank = GraceBuffer::Rank::kFraction;
     InputTypes types;
+    std::int64_t lag_ms = 0;  // how far operators upstream can delay one input behind another
   };
   HoldingOperator(const Holding& holding, const NodeSlot& slot, Wiring& wiring);
 

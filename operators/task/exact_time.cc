@@ -23,8 +23,8 @@ Timestamp timer_timestamp(ExactTime time) {
   static WarnOnce warning;
   if (time.nanos != 0 && warning.is_due()) {
     WEIR_WARN(
-        "timers count whole milliseconds, so one fires before the earlier records of its "
-        "millisecond; to confirm this, round its time with std::chrono::floor or ceil timer={}",
+        "timers count whole milliseconds, so one fires up to a millisecond early; to confirm this, "
+        "round its time with std::chrono::floor or ceil timer={}",
         event_time_text(time.timestamp));
   }
   return time.timestamp;

@@ -20,15 +20,17 @@ PrecisionWarnings::PrecisionWarnings(const Plan& plan, NodeId source, TaskWarnin
 bool PrecisionWarnings::follows_later_record(ByteView key, ExactTime time) {
   latest_->resize(kSlots);
   const std::size_t hash = std::hash<ByteView>()(key);
-  Latest& latest = (*latest_)[hash % kSlots];
-  if (latest.time.timestamp != time.timestamp) {
-    latest = {time, hash};
-    return false;
+  for (std::size_t probe = 0; probe < kProbesMax; ++probe) {
+    Latest& latest = (*latest_)[(hash + probe) % kSlots];
+    if (latest.time.timestamp != time.timestamp) {
+      latest = {time, hash};
+    }
+    if (latest.key_hash == hash) {
+      latest.time = std::max(latest.time, time);
+      return time < latest.time;
+    }
   }
-  const bool follows =
-      time < latest.time && (latest.key_hash == hash || latest.key_hash == kSeveralKeys);
-  latest = {std::max(time, latest.time), latest.key_hash == hash ? hash : kSeveralKeys};
-  return follows;
+  return false;
 }
 
 void PrecisionWarnings::check(const Flow& flow) {
@@ -43,9 +45,10 @@ void PrecisionWarnings::check(const Flow& flow) {
        nodes.pop_back()) {
     if (warnings_->is_first(nodes.back())) {
       WEIR_WARN(
-          "{} compares event times in whole milliseconds, but those of its input are finer, so its "
-          "results can differ from exact ones; for the latest value before a record, use "
-          "join_asof(), or confirm this with std::chrono::floor in the timestamp function {}",
+          "{} compares event times in whole milliseconds, but those of the input are finer, so its "
+          "results can differ from exact ones; confirm this with std::chrono::floor in the "
+          "timestamp "
+          "function, or replace a versioned table with join_asof() {}",
           operator_text(plan_->nodes[nodes.back()]), describe_timed_record(flow.record));
     }
   }

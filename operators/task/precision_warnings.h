@@ -14,7 +14,7 @@ namespace weir::internal {
 // results that do not take them into account.
 //
 // Ownership: borrows the plan and the warnings. Threading: confined to the task.
-// Bounds:    kSlots times for each task. Keys that meet in a slot count as one key.
+// Bounds:    kSlots times for each task. Of more keys in one millisecond, some are not watched.
 class PrecisionWarnings {
  public:
   // Nothing is logged if `warnings` is null. `sibling` is another input of the task, or null.
@@ -27,11 +27,11 @@ class PrecisionWarnings {
   void check(const Flow& flow);
 
  private:
-  static constexpr std::size_t kSlots = 512;
-  static constexpr std::size_t kSeveralKeys = 0;
+  static constexpr std::size_t kSlots = 1024;
+  static constexpr std::size_t kProbesMax = 8;
   struct Latest {
     ExactTime time;
-    std::size_t key_hash = kSeveralKeys;
+    std::size_t key_hash = 0;
   };
 
   bool follows_later_record(ByteView key, ExactTime time);

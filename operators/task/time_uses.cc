@@ -43,15 +43,18 @@ bool has_event_timers(const PlanStore& store) {
 bool takes_records_in_order(const Plan& plan, const PlanNode& node) {
   const auto has_plain_rows = [](const PlanStore& store) { return !store.is_buffer; };
   const auto has_columns = [](const PlanStore& store) { return store.columns != nullptr; };
+  const auto is_joined = [&](const PlanNode& other) {
+    return std::ranges::find_first_of(node.stores, other.read_stores) != node.stores.end();
+  };
+  if (!node.join_inputs.empty() || std::ranges::any_of(plan.nodes, is_joined)) {
+    return !node.orders_records;
+  }
   return node.order_use != OrderUse::kNone && !node.orders_records &&
          !node.factory->only_counts() && uses_a_store(plan, node, has_plain_rows) &&
          !uses_a_store(plan, node, has_columns);
 }
 
 TimeUse time_use_of(const Plan& plan, const PlanNode& node) {
-  if (uses_processing_time(node.factory.get())) {
-    return {.replaces_times = true};
-  }
   const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
   const auto picks_by_time = [](const PlanStore& store) {
     return store.columns != nullptr && store.columns->compares_times;
@@ -75,11 +78,20 @@ struct TimePath {
   NodeId node = 0;
   bool is_cut = false;
   bool has_source_order = true;
+  bool follows_window = false;
   friend auto operator<=>(const TimePath&, const TimePath&) = default;
 };
 
 void add_time_user(const PlanNode& node, const TimePath& path, const TimeUse& use,
                    TimeUsers& users) {
+  // The results of different windows have different milliseconds, so only a record of another input
+  // can fall within one.
+  if (path.follows_window) {
+    if (node.orders_records && !node.join_inputs.empty()) {
+      users.of_milliseconds.push_back(path.node);
+    }
+    return;
+  }
   if (use.needs_time && users.any.empty()) {
     users.any = operator_text(node);
   }
@@ -104,19 +116,21 @@ TimeUsers time_users_of(const Plan& plan, const PlanNode& source) {
     open.pop_back();
     const PlanNode& node = plan.nodes[path.node];
     const bool is_sink = node.kind == NodeKind::kSink;
-    if (!seen.insert(path).second || (is_sink && !node.is_internal)) {
+    if (!seen.insert(path).second || (is_sink && !node.is_internal) ||
+        uses_processing_time(node.factory.get())) {
       continue;
     }
     const TimeUse use = time_use_of(plan, node);
     add_time_user(node, path, use, users);
-    if (use.replaces_times || use.ignores_fractions) {
+    if (use.ignores_fractions) {
       continue;
     }
     // The result of a join with a table has the time of the stream's record, so only a sink leads
     // to other nodes than its children.
     for (const NodeId next : is_sink ? nodes_fed_by(plan, node) : node.children) {
       open.push_back({next, path.is_cut || use.cuts_times,
-                      path.has_source_order && !is_sink && !node.orders_records});
+                      path.has_source_order && !is_sink && !node.orders_records,
+                      path.follows_window || use.replaces_times});
     }
   }
   return users;

@@ -60,8 +60,11 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
     site_.task.reject(ErrorStage::kProcessing,
                       Error(Errc::kInvalidTimestamp,
                             fmt::format("store '{}' has no window for timestamp {}; timestamps "
-                                        "must be milliseconds since the Unix epoch",
-                                        rows().options().name, time)),
+                                        "must be milliseconds since the Unix epoch{}",
+                                        rows().options().name, time,
+                                        time >= 0 && time < shape_.time_min()
+                                            ? ", and not before the offset of starting_at()"
+                                            : "")),
                       flow, site_.name);
     return true;
   }

@@ -113,6 +113,16 @@ TEST_P(ExactTimes, JoinAsofAgreesWithANestedLoop) {
   });
 }
 
+TEST_P(ExactTimes, JoinAsofWaitsForASideThatIsHeldUpstream) {
+  StreamBuilder builder;
+  const auto held = by_name(builder, kOtherEvents).in_time_order("held", Grace{milliseconds(5)});
+  by_name(builder).left_join_asof("j", held, milliseconds(0), both_ids).to("out");
+  const auto check = [](const auto& world, const auto& sorted) {
+    EXPECT_EQ(world.output(), nested_loop_join(sorted));
+  };
+  for_each_seed(GetParam(), std::move(builder).build(), 2, check);
+}
+
 TEST_P(ExactTimes, InTimeOrderAgreesWithASort) {
   StreamBuilder builder;
   by_name(builder)
@@ -225,6 +235,23 @@ TEST(JoinAsof, KeepsItsHistoryAndTheLastValueOfAQuietKey) {
   EXPECT_LT(driver.rows("j-history").size(), 200U);
 }
 
+TEST(JoinAsof, LeavesTheFractionInADeadLetter) {
+  StreamBuilder builder;
+  const auto refuse = [](const Event& /*left*/, const Event* /*right*/) -> Result<Text> {
+    return Error(Errc::kInvalidRecord, "refused");
+  };
+  by_name(builder).left_join_asof("j", by_name(builder, kOtherEvents), hours(1), refuse);
+  testing::TopologyTestDriver::Options options;
+  options.errors.processing = ErrorResponse::kContinue;
+  options.errors.dead_letter_topic = "dead";
+  testing::TopologyTestDriver driver(std::move(builder).build(), options);
+  ASSERT_TRUE(succeeds(driver.pipe(kEvents, "x", trade(7, 500).event, 0)));
+  ASSERT_TRUE(succeeds(driver.finish_input()));
+  const auto [name, nanos] = driver.read_bytes("dead").value().headers.at(0);
+  EXPECT_EQ(name, "_wn");
+  EXPECT_EQ(nanos, Text("\x00\x07\xa1\x20", 4));
+}
+
 TEST(JoinAsof, RefusesNegativePeriods) {
   EXPECT_THAT(quoted(milliseconds(-1)).status().error().message(), HasSubstr("history of -1 ms"));
   EXPECT_THAT(quoted(hours(1), Grace{milliseconds(-1)}).status().error().message(),
@@ -265,6 +292,24 @@ TEST(PrecisionWarnings, ReportAMergeThatReversesTheRecordsOfAKey) {
   EXPECT_EQ(warnings_of(topology, {quote(1, 100), trade(7, 500)}, "millisecond"), 0U);
 }
 
+TEST(PrecisionWarnings, CoverJoinsWithAggregates) {
+  StreamBuilder builder;
+  const auto quotes = builder.from(kOtherEvents, time_of).group_by_key();
+  const auto trades = builder.from(kEvents, time_of);
+  const auto count_of = [](const Event& /*trade*/, Number count) { return count; };
+  trades.join("counted", quotes.count("counts"), count_of);
+  const auto bars =
+      quotes.windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
+          .count("bars")
+          .to_stream()
+          .group_by([](const Windowed<Text>& window, Number /*count*/) { return window.key; });
+  trades.group_by_key().join_asof("j", bars, hours(1), count_of);
+  PipelineWorld world;
+  ASSERT_TRUE(succeeds(world.run(std::move(builder).build(), {trade(7, 500), quote(2, 900)})));
+  EXPECT_EQ(world.times_logged("after a later one"), 1U);
+  EXPECT_EQ(world.times_logged("'j-waiting' compares event"), 1U);
+}
+
 // Without a delay, the timer is set as if its time were one.
 Topology silences(std::optional<hours> delay) {
   StreamBuilder builder;
@@ -293,6 +338,14 @@ TEST(TypedTimers, TakeAndGivePointsInTime) {
 TEST(TypedTimers, WarnOfRoundingAndOfADelay) {
   EXPECT_EQ(warnings_of(silences(hours(3)), {trade(1, 1), trade(2, 2)}, "whole milliseconds"), 1U);
   EXPECT_EQ(warnings_of(silences(std::nullopt), {trade(1, 0), trade(2, 1000)}, "decades"), 1U);
+}
+
+TEST(RecordTime, IsNoPartOfAStructuredBinding) {
+  const Record<Text, Number> record{"a", 1, 2};
+  const auto& [key, value, timestamp, headers] = record;
+  EXPECT_EQ(fmt::format("{} {} {}", key, value, timestamp), "a 1 2");
+  auto [time, its_headers, topic, partition, offset, stream_time] = RecordContext{3, {}, "t"};
+  EXPECT_EQ(fmt::format("{} {}", time, topic), "3 t");
 }
 
 TEST(RecordTime, KeepsItsFractionUntilTheTimestampChanges) {

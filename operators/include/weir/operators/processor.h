@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 /// @file
@@ -62,6 +63,15 @@ struct Record {
   Timestamp timestamp = kNoTimestamp;  ///< The event time, in milliseconds since 1970.
   Headers headers = {};                ///< The headers.
   /// @cond INTERNAL
+  // Structured bindings see only the members above.
+  template <std::size_t I>
+  auto& get() {
+    return std::get<I>(std::tie(key, value, timestamp, headers));
+  }
+  template <std::size_t I>
+  const auto& get() const {
+    return std::get<I>(std::tie(key, value, timestamp, headers));
+  }
   internal::ExactTime exact = {};
   /// @endcond
 
@@ -462,3 +472,11 @@ class ProcessorFactory final : public NodeFactory {
 
 }  // namespace internal
 }  // namespace weir
+
+/// @cond INTERNAL
+template <class K, class V>
+struct std::tuple_size<weir::Record<K, V>> : std::integral_constant<std::size_t, 4> {};
+template <std::size_t I, class K, class V>
+struct std::tuple_element<I, weir::Record<K, V>>
+    : std::tuple_element<I, std::tuple<K, V, weir::Timestamp, weir::Headers>> {};
+/// @endcond

@@ -5,6 +5,8 @@
 #include <weir/runtime/types.h>
 
 #include <string_view>
+#include <tuple>
+#include <type_traits>
 
 /// @file
 /// The metadata of the record that a function is processing.
@@ -28,6 +30,15 @@ struct RecordContext {
   /// The highest timestamp that the task has taken for processing; -1 before its first record.
   Timestamp stream_time = kNoTimestamp;
   /// @cond INTERNAL
+  // Structured bindings see only the members above.
+  template <std::size_t I>
+  auto& get() {
+    return std::get<I>(std::tie(timestamp, headers, topic, partition, offset, stream_time));
+  }
+  template <std::size_t I>
+  const auto& get() const {
+    return std::get<I>(std::tie(timestamp, headers, topic, partition, offset, stream_time));
+  }
   internal::ExactTime exact = {};
   /// @endcond
 
@@ -40,3 +51,11 @@ struct RecordContext {
 };
 
 }  // namespace weir
+
+/// @cond INTERNAL
+template <>
+struct std::tuple_size<weir::RecordContext> : std::integral_constant<std::size_t, 6> {};
+template <std::size_t I>
+struct std::tuple_element<I, weir::RecordContext>
+    : std::remove_reference<decltype(weir::RecordContext().get<I>())> {};
+/// @endcond
