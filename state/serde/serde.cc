@@ -66,6 +66,36 @@ void throw_decimal_overflow(int scale) {
                   decimal_requirement(ScaledNumber::Fit::kOutOfRange, scale)));
 }
 
+std::int64_t rounded_quotient(std::int64_t dividend, int shift, std::int64_t divisor, Round round,
+                              int scale) {
+  __extension__ using Wide = __int128;
+  if (divisor == 0) {
+    throw std::domain_error("a Decimal is divided by zero; check the divisor first");
+  }
+  const bool is_negative = (dividend < 0) != (divisor < 0);
+  const auto magnitude = [](Wide number) { return number < 0 ? -number : number; };
+  const Wide below = magnitude(divisor) * power_of_ten(shift < 0 ? -shift : 0);
+  Wide above = magnitude(dividend);
+  for (; shift > 0; --shift) {
+    if (above > (Wide{1} << 123U)) {  // no divisor brings ten times that into range
+      throw_decimal_overflow(scale);
+    }
+    above *= 10;
+  }
+  Wide quotient = above / below;
+  const Wide twice_rest = 2 * (above % below);
+  if ((round == Round::kHalfEven && twice_rest + (quotient % 2) > below) ||
+      (round == Round::kHalfUp && twice_rest >= below) ||
+      (round == (is_negative ? Round::kFloor : Round::kCeiling) && twice_rest > 0)) {
+    ++quotient;
+  }
+  quotient = is_negative ? -quotient : quotient;
+  if (quotient < INT64_MIN || quotient > INT64_MAX) {
+    throw_decimal_overflow(scale);
+  }
+  return static_cast<std::int64_t>(quotient);
+}
+
 std::string named_layout(std::string_view serde_name) {
   for (const std::string_view kafka :
        {"string", "bytes", "short", "integer", "long", "float", "double"}) {

@@ -162,6 +162,39 @@ TEST(Decimal, CalculatesExactlyOrThrows) {
   EXPECT_THROW(Decimal<3>(most).unscaled(), std::overflow_error);
 }
 
+// The expected values are those of Python's decimal module.
+TEST(Decimal, DividesAndRoundsOnRequest) {
+  constexpr const char* kCases[][3] = {
+      {"0.25", "1", "0.2 0.3 0.2 0.2 0.3 "},
+      {"-0.25", "1", "-0.2 -0.3 -0.2 -0.3 -0.2 "},
+      {"0.35", "1", "0.4 0.4 0.3 0.3 0.4 "},
+      {"1", "3", "0.3 0.3 0.3 0.3 0.4 "},
+      {"2", "-3", "-0.7 -0.7 -0.6 -0.7 -0.6 "},
+      {"-0.01", "-7", "0.0 0.0 0.0 0.0 0.1 "},
+      {"4.5", "0.015", "300.0 300.0 300.0 300.0 300.0 "},
+      {"92233720368547758.07", "1.001",
+       "92141578789758000.1 92141578789758000.1 92141578789758000.0 92141578789758000.0 "
+       "92141578789758000.1 "},
+  };
+  for (const auto& [dividend, divisor, expected] : kCases) {
+    std::string found;
+    for (const Round round :
+         {Round::kHalfEven, Round::kHalfUp, Round::kTowardZero, Round::kFloor, Round::kCeiling}) {
+      found +=
+          Cents::parse(dividend)->divided_by<1>(*Decimal<3>::parse(divisor), round).to_string() +
+          " ";
+    }
+    EXPECT_EQ(found, expected);
+  }
+  EXPECT_EQ(Cents::from_unscaled(2001).divided_by<3>(2, Round::kHalfEven).to_string(), "10.005");
+  EXPECT_EQ(Cents::from_unscaled(2001).divided_by(2U, Round::kHalfEven).to_string(), "10.00");
+  EXPECT_EQ(Cents::from_unscaled(-250).rounded<0>(Round::kHalfUp).to_string(), "-3");
+  EXPECT_THROW(Cents(1).divided_by(0, Round::kFloor), std::domain_error);
+  EXPECT_THROW(Cents::from_unscaled(INT64_MIN).divided_by(-1, Round::kFloor), std::overflow_error);
+  EXPECT_THROW(Decimal<0>(INT64_MAX).divided_by<18>(Decimal<18>(9), Round::kFloor),
+               std::overflow_error);
+}
+
 TEST(Epoch, ReadsIntegersFractionsAndStrings) {
   EXPECT_EQ(rewritten<Seconds>("1772439000"), "1772439000");
   EXPECT_EQ(rewritten<Seconds>("1772439000.250"), "1772439000.25");

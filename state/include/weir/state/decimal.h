@@ -14,6 +14,15 @@
 
 namespace weir {
 
+/// How a Decimal loses places. The examples round 2.5 and -2.5 to whole numbers.
+enum class Round : std::uint8_t {
+  kHalfEven,    ///< To the nearest number, and a tie to the even one: 2 and -2.
+  kHalfUp,      ///< To the nearest number, and a tie away from zero: 3 and -3.
+  kTowardZero,  ///< 2 and -2.
+  kFloor,       ///< 2 and -3.
+  kCeiling,     ///< 3 and -2.
+};
+
 namespace internal {
 
 inline constexpr int kDecimalScaleMax = 18;
@@ -33,14 +42,17 @@ constexpr std::int64_t power_of_ten(int exponent) {
 std::string decimal_text(std::int64_t unscaled, int scale);
 Result<std::int64_t> unscaled_decimal(std::string_view text, int scale);
 [[noreturn]] void throw_decimal_overflow(int scale);
+// dividend * 10^shift / divisor, as the unscaled number of a decimal with `scale` places.
+std::int64_t rounded_quotient(std::int64_t dividend, int shift, std::int64_t divisor, Round round,
+                              int scale);
 
 }  // namespace internal
 
 /// An exact number with `Scale` decimal places, such as a price. It is a 64-bit count of
 /// `10^-Scale`, so it has at least 18 digits in all.
 ///
-/// It never rounds: it does not convert from floating-point numbers, and text with further places
-/// that are not zero is an error. JSON and CSV are read and written exactly
+/// It rounds only on request: it does not convert from floating-point numbers, and text with further
+/// places that are not zero is an error. JSON and CSV are read and written exactly
 /// (`docs/reference/serdes.md`).
 ///
 /// @code
@@ -124,6 +136,26 @@ class Decimal {
   template <int Other>
   constexpr auto operator*(Decimal<Other> factor) const {
     return Decimal<Scale + Other>::from_unscaled(unscaled_) * factor.unscaled();
+  }
+
+  ///@{
+  /// Returns the quotient with `Places` decimal places. It is rounded once, from its exact value.
+  ///
+  /// Errors: Throws `std::domain_error` if the divisor is zero.
+  template <int Places = Scale, int Other>
+  Decimal<Places> divided_by(Decimal<Other> divisor, Round round) const {
+    return Decimal<Places>::from_unscaled(internal::rounded_quotient(
+        unscaled_, Places + Other - Scale, divisor.unscaled(), round, Places));
+  }
+  template <int Places = Scale, internal::DecimalFactor Integer>
+  Decimal<Places> divided_by(Integer divisor, Round round) const {
+    return divided_by<Places>(Decimal<0>(divisor), round);
+  }
+  ///@}
+  /// Returns the number with `Places` decimal places.
+  template <int Places>
+  Decimal<Places> rounded(Round round) const {
+    return divided_by<Places>(1, round);
   }
 
  private:
