@@ -73,9 +73,21 @@ MergedState merge_means(const StateColumn& column, ByteView state, ByteView othe
                         std::string& out) {
   const auto [sum, weight] = read_moments<2>(column, state);
   const auto [other_sum, other_weight] = read_moments<2>(column, other);
-  const double total = weight + other_weight;
-  append_moments(column, {sum + other_sum, total}, out);
-  return total == 0 ? MergedState() : MergedState{(sum + other_sum) / total};
+  const double values = decimal_sum(sum, other_sum);
+  double total = decimal_sum(weight, other_weight);
+  // Weights that cancel can leave a rounding error, and a division by that has any result.
+  if (std::abs(total) < std::abs(weight) * 0x1p-40 && total != std::trunc(total)) {
+    total = 0;
+  }
+  append_moments(column, {values, total}, out);
+  if (total == 0) {
+    return {};
+  }
+  const double mean = decimal_quotient(values, total);
+  if (!std::isfinite(mean)) {
+    throw_column_overflow(column.name);
+  }
+  return {mean};
 }
 
 // The update of Chan, Golub and LeVeque. A sum of squares would cancel for values far from zero.
@@ -92,6 +104,12 @@ MergedState merge_deviations(const StateColumn& column, ByteView state, ByteView
 
 MergedState merge_sketches(const StateColumn& column, ByteView state, ByteView other,
                            std::string& out) {
+  constexpr std::size_t kBucketsMax = 9000;
+  constexpr std::size_t kExactBucketsMax = 50'000;  // they fit into a changelog record
+  std::string converted;
+  std::string other_converted;
+  state = QuantileSketch::in_present_format(state, converted);
+  other = QuantileSketch::in_present_format(other, other_converted);
   if ((!state.empty() && !QuantileSketch::is_valid(state)) ||
       (!other.empty() && !QuantileSketch::is_valid(other))) {
     throw_invalid_state(column);
@@ -102,8 +120,16 @@ MergedState merge_sketches(const StateColumn& column, ByteView state, ByteView o
   } else {
     QuantileSketch(state).merge(QuantileSketch(other), out);
   }
+  const bool is_exact = column.statistic == Statistic::kExactQuantile;
+  if (!is_exact) {
+    QuantileSketch::coarsen(begin, out);
+  }
   const QuantileSketch merged(ByteView(out).substr(begin));
-  if (merged.buckets() > QuantileSketch::kBucketsMax) {
+  if (is_exact && merged.buckets() > kExactBucketsMax) {
+    refuse_column(fmt::format("{} has more than {} different values; round them, or use quantile()",
+                              column.name, kExactBucketsMax));
+  }
+  if (!is_exact && merged.buckets() > kBucketsMax) {
     refuse_column(fmt::format(
         "the values of {} cover more than 38 powers of ten; round or limit them", column.name));
   }
@@ -134,6 +160,7 @@ MergedState merge_present(const StateColumn& column, ByteView state, ByteView ot
     case Statistic::kStddev:
       return merge_deviations(column, state, other, out);
     case Statistic::kQuantile:
+    case Statistic::kExactQuantile:
       return merge_sketches(column, state, other, out);
     case Statistic::kEarliest:
     case Statistic::kLatest:
@@ -145,9 +172,8 @@ MergedState merge_present(const StateColumn& column, ByteView state, ByteView ot
 void append_present(const StateColumn& column, const ColumnSample& sample, RecordOrder order,
                     std::string& out) {
   if (!std::isfinite(sample.value) || !std::isfinite(sample.weight)) {
-    refuse_column(fmt::format("{} got {}; return std::nullopt for a value that is no finite number",
-                              column.name,
-                              std::isfinite(sample.value) ? sample.weight : sample.value));
+    throw_column_not_finite(column.name,
+                            std::isfinite(sample.value) ? sample.weight : sample.value);
   }
   switch (column.statistic) {
     case Statistic::kMean:
@@ -157,6 +183,7 @@ void append_present(const StateColumn& column, const ColumnSample& sample, Recor
       append_moments(column, {1, sample.value, 0}, out);
       break;
     case Statistic::kQuantile:
+    case Statistic::kExactQuantile:
       QuantileSketch::append(sample.value, out);
       break;
     case Statistic::kEarliest:
@@ -192,6 +219,11 @@ void throw_column_overflow(const std::string& column) {
   refuse_column(column + " overflows; give it a wider type or a larger unit");
 }
 
+void throw_column_not_finite(const std::string& column, double value) {
+  refuse_column(fmt::format("{} got {}; return std::nullopt for a value that is no finite number",
+                            column, std::isnan(value) ? std::abs(value) : value));
+}
+
 void throw_column_narrowing(const std::string& column, long double value) {
   refuse_column(fmt::format(
       "the member of {} cannot hold the value {}; give it the type of the values", column, value));
@@ -206,10 +238,10 @@ std::string ColumnSummary::add(std::string_view column) {
   return fmt::format("column {} ({})", ++size, column);
 }
 
-std::string ColumnSummary::add_quantile(double fraction) {
+std::string ColumnSummary::add_quantile(std::string_view column, double fraction) {
   const bool is_valid = fraction >= 0 && fraction <= 1;  // false for NaN
   has_invalid_quantile = has_invalid_quantile || !is_valid;
-  return add(fmt::format("quantile {}", fraction));
+  return add(fmt::format("{} {}", column, fraction));
 }
 
 }  // namespace weir::internal

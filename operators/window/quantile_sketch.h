@@ -8,18 +8,24 @@
 
 namespace weir::internal {
 
-// A view of the counts of values that are rounded to seven significant bits, which changes them by
-// at most 0.79%. The bytes depend only on the values, not on the order of the merges
-// (docs/internals/formats/top.md).
+// A view of sorted values and their counts. Once it is coarsened, close values share a bucket, which
+// changes each by at most 0.79% of both itself and the range of all values. The bytes depend only on
+// the values, not on the order of the merges (docs/internals/formats/top.md).
 //
-// Bounds: 8 bytes for each rounded value that occurs, which is at most 213 for each power of ten.
+// Bounds: 16 bytes for each bucket. A coarsened sketch has at most 512, or else 258 and 216 for each
+//         power of ten.
 class QuantileSketch {
  public:
-  static constexpr std::size_t kBucketsMax = 8192;
+  static constexpr std::size_t kExactValuesMax = 1000;
 
   static bool is_valid(ByteView bytes);
+  // Converts a sketch of release 0.5 into `converted`. Returns any other bytes as they are.
+  static ByteView in_present_format(ByteView bytes, std::string& converted);
   // Appends the sketch of one finite value.
   static void append(double value, std::string& out);
+  // Shrinks the sketch from `begin` to the end of `out`, unless it has at most kExactValuesMax
+  // different values.
+  static void coarsen(std::size_t begin, std::string& out);
 
   // Requires: is_valid(bytes).
   explicit QuantileSketch(ByteView bytes) : bytes_(bytes) {}
@@ -31,14 +37,17 @@ class QuantileSketch {
   double quantile(double fraction) const;
 
  private:
+  int level() const;
   std::uint64_t count() const;
   double least() const;
   double greatest() const;
-  std::uint64_t bucket(std::size_t index) const;
-  std::size_t first_not_below(std::size_t from, std::uint64_t key) const;
+  double value_at(std::size_t index) const;
+  std::uint64_t count_at(std::size_t index) const;
+  ByteView slice(std::size_t from, std::size_t to) const;
+  std::size_t buckets_at(int coarser_level) const;
+  std::size_t first_not_below(std::size_t from, double value) const;
   template <bool FromTop>
   std::size_t place_of_rank(std::uint64_t rank) const;
-  void append_buckets(std::size_t from, std::size_t to, std::string& out) const;
 
   ByteView bytes_;
 };

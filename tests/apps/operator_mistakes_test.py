@@ -15,6 +15,9 @@ extern weir::KvStore<int, long> sums;
 extern weir::WindowStore<int, long> window_sums;
 extern weir::TimeWindows windows;
 extern weir::JoinWindows bounds;
+struct Trade { long size; };
+struct Bar { long volume; double mean; };
+extern weir::Columns<Trade, Bar> columns;
 long zero();
 long swapped(long sum, const Text& text);
 """
@@ -31,6 +34,10 @@ MISTAKES = [
     ("s.group_by_key().windowed_by(windows).aggregate(window_sums, zero, swapped)", "the aggregate last"),
     ("s.group_by_key().cogroup(swapped).aggregate(sums, zero)", "the aggregate last"),
     ("s.group_by_key().reduce([](const Text&, const Text&) { return 1; })", "a reducer takes (const V&, const V&)"),
+    ("columns.sum(&Trade::size, &Bar::volume)", "the member of the result comes first"),
+    ("columns.mean([](const Trade& v) { return v.size; }, &Bar::mean)", "the member of the result comes first"),
+    ("columns.quantile(&Bar::mean, 0.5, &Trade::size)", "quantile(&Row::member, f, fraction"),
+    ("columns.count(&Trade::size)", "the member of the result comes first"),
     ("s.left_join(s, bounds, [](const Text& a, const Text&) { return a; })", "(const L&, const R*) in a left join"),
     ("s.join(t, [](const Text&, const Text&) {})", "returns the joined value"),
     ("s.process([] { return 1; })", "returns a std::unique_ptr to a Processor"),
@@ -47,8 +54,9 @@ class OperatorMistakes(unittest.TestCase):
             self.skipTest(f"{compiler} is not installed")
         source = PRELUDE + "".join(f"void f{i}(weir::Stream<int, Text> s, weir::Table<int, Text> t) {{ {call}; }}\n"
                                    for i, (call, _) in enumerate(MISTAKES))
-        includes = [f"-I{ROOT / part / 'include'}" for part in ("runtime", "state", "operators")]
-        messages = subprocess.run([compiler, "-std=c++20", "-fsyntax-only", *includes, "-xc++", "-"], input=source,
+        options = [f"-I{ROOT / part / 'include'}" for part in ("runtime", "state", "operators")]
+        options += ["-ferror-limit=0"] if compiler.startswith("clang") else []
+        messages = subprocess.run([compiler, "-std=c++20", "-fsyntax-only", *options, "-xc++", "-"], input=source,
                                   capture_output=True, text=True, check=False, env={**os.environ, "LC_ALL": "C"}).stderr
         errors = [line for line in messages.splitlines() if "error:" in line]
         self.assertEqual(len(errors), len(MISTAKES), messages)

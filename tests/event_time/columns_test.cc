@@ -263,7 +263,7 @@ bool agrees(const Bar& found, const Bar& bar) {
   return std::tie(found.trades, found.volume, found.low, found.high, found.open, found.close) ==
              std::tie(bar.trades, bar.volume, bar.low, bar.high, bar.open, bar.close) &&
          is_near(found.mean, bar.mean, 0) && is_near(found.weighted, bar.weighted, 0) &&
-         is_near(found.deviation, bar.deviation, 0) && is_near(found.p90, bar.p90, 0.01);
+         is_near(found.deviation, bar.deviation, 0) && found.p90 == bar.p90;
 }
 
 void check_seed(std::uint64_t seed) {

@@ -1,12 +1,11 @@
-#include "operators/window/quantile_sketch.h"
 #include "tests/operators/upgrade/upgrade_world.h"
 #include "tests/support/captured_log.h"
 #include "tests/support/size_of_run.h"
 
 #include <weir/operators/testing/topology_test_driver.h>
-#include <weir/runtime/json_text.h>
 #include <weir/runtime/rng.h>
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/decimal.h>
 
 #include <algorithm>
 #include <cmath>
@@ -173,51 +172,108 @@ TEST(Columns, LeaveNoTraceOfASkippedRecord) {
   EXPECT_THAT(log.text(), HasSubstr("column 2 (sum) overflows"));
 }
 
-std::string sketch_of(std::span<const double> values) {
-  std::string bytes;
-  if (values.size() == 1) {
-    internal::QuantileSketch::append(values.front(), bytes);
-  } else {
-    const std::size_t half = values.size() / 3 + 1;
-    internal::QuantileSketch(sketch_of(values.first(half)))
-        .merge(internal::QuantileSketch(sketch_of(values.subspan(half))), bytes);
+// The total is 9e14, and then come 1, 9e14 and 2.
+TEST(Columns, SkipOnlyTheRecordThatOverflowsAfterPreAggregation) {
+  struct Total {
+    Decimal<4> sum;
+  };
+  constexpr std::int64_t kLarge = 900'000'000'000'000;
+  const auto amount = [](const std::string& text) {
+    return Decimal<4>(text == "z" ? kLarge : text[0] - '0');
+  };
+  const auto one_key = [](const auto& /*value*/) { return std::string("k"); };
+  const testing::CapturedLog log;
+  for (const bool has_columns : {true, false}) {
+    StreamBuilder builder;
+    const auto all = builder.from(UpgradeWorld::kIn)
+                         .map_values([=](const std::string& text) { return Total{amount(text)}; })
+                         .group_by(one_key)
+                         .pre_aggregate();
+    (has_columns ? all.aggregate({"totals"}, Columns<Total, Total>().sum(&Total::sum, &Total::sum))
+                 : all.reduce({"totals"},
+                              [](const Total& a, const Total& b) { return Total{a.sum + b.sum}; }))
+        .to_stream()
+        .map_values([](const Total& total) { return total.sum.unscaled() / 10'000; })
+        .to(UpgradeWorld::kOut);
+    const Topology topology = std::move(builder).build();
+    UpgradeWorld world;
+    world.on_exception = "continue";
+    world.send("z");
+    world.run(topology);
+    world.send("1z2");
+    EXPECT_EQ(world.run(topology), (Counts{{"k", kLarge + 3}})) << has_columns;
   }
-  return bytes;
 }
 
-TEST(QuantileSketch, IsWithinOnePercentInAnyOrder) {
+TEST(Columns, AreNotSpoiledByANanOrAnInfinity) {
+  const auto sum = RowColumns().sum(&Row::real, &itself);
+  EXPECT_THAT(error_of(sum, {3, std::nan(""), 4}), HasSubstr("key 42: column 1 (sum) got nan"));
+  EXPECT_THAT(error_of(sum, {-std::numeric_limits<double>::infinity()}), HasSubstr("got -inf"));
+  EXPECT_ANY_THROW(internal::require_finite(std::chrono::duration<double>(std::nan("")), ""));
+  EXPECT_EQ(row_of(RowColumns().max(&Row::first, &itself), {std::nan("")}).value().first,
+            std::nullopt);
+}
+
+TEST(Columns, LeaveNoResidueOfValuesThatCancel) {
+  const auto columns = RowColumns()
+                           .sum(&Row::real, &itself)
+                           .mean(&Row::first, &itself)
+                           .mean(&Row::second, &itself, &itself);
+  const Row flat = row_of(columns, {0.1, 0.2, -0.3}).value();
+  EXPECT_EQ(flat.real, 0);
+  EXPECT_EQ(flat.first, 0);
+  EXPECT_EQ(flat.second, std::nullopt);
+  EXPECT_EQ(row_of(columns, {100.0 / 3, 1.0 / 7, -100.0 / 3, -1.0 / 7}).value().second,
+            std::nullopt);
+  EXPECT_EQ(row_of(columns, {1e12, 0.01, -1e12}).value().real, 0.01);
+  EXPECT_EQ(row_of(columns, {0.1, 0.1, 0.1}).value().first, 0.1);
+}
+
+TEST(DecimalSum, EqualsASumOfIntegers) {
   Rng rng(testing::seed_of_run());
-  for (int round = 0; round < testing::rounds(40, 2000); ++round) {
-    std::vector<double> values(100 * static_cast<std::size_t>(rng.between(1, 10)));
-    const std::int64_t spread = rng.between(0, 300);
-    for (double& value : values) {
-      value = std::ldexp(static_cast<double>(rng.between(-300, 1000)),
-                         static_cast<int>(rng.between(-spread, spread) / 10));
-    }
-    const std::string bytes = sketch_of(values);
-    std::ranges::sort(values);
-    ASSERT_EQ(sketch_of(values), bytes);
-    for (std::size_t percent = 0; percent <= 100; ++percent) {
-      const double exact = values[std::max<std::size_t>(percent * values.size() / 100, 1) - 1];
-      ASSERT_NEAR(internal::QuantileSketch(bytes).quantile(static_cast<double>(percent) / 100),
-                  exact, percent % 100 == 0 ? 0 : std::abs(exact) / 100)
-          << percent << "% in round " << round;
+  for (const double unit : {1e1, 1e2, 1e5, 1e8, 1e12, 1024.0}) {
+    std::int64_t exact = 0;
+    double total = 0;
+    for (int i = 0; i < testing::rounds(20'000, 500'000); ++i) {
+      const std::int64_t step = rng.between(-1'000'000'000, 1'000'000'000) >> rng.below(30);
+      exact += step;
+      total = internal::decimal_sum(total, static_cast<double>(step) / unit);
+      ASSERT_EQ(total, static_cast<double>(exact) / unit) << unit << " at " << i;
     }
   }
+  float small = 0;
+  for (int i = 0; i < 10'000; ++i) {
+    small = internal::decimal_sum(small, 0.1F);
+  }
+  EXPECT_EQ(small, 1000.0F);
+  EXPECT_EQ(internal::decimal_sum(1.0 / 3, 1e-300), 1.0 / 3);
 }
 
-TEST(QuantileSketch, HasTheDocumentedBytes) {
-  const std::vector<double> values{1.5, -2, 1.503};
-  EXPECT_EQ(hex_text(sketch_of(values)),
-            "0000000000000003"
-            "c000000000000000"
-            "3ff80c49ba5e353f"
-            "4000000000000001"
-            "bff8000000000002");
-  const double largest = std::numeric_limits<double>::max();
-  const std::vector<double> extremes{-largest, -largest, largest, largest};
-  EXPECT_EQ(internal::QuantileSketch(sketch_of(extremes)).quantile(0.5), -largest);
-  EXPECT_EQ(internal::QuantileSketch(sketch_of(extremes)).quantile(0.75), largest);
+TEST(Columns, TakeOnlyTheRecordsThatPassTheirFilter) {
+  const auto is_small = [](double x) { return x < 5; };
+  const RowColumns none;
+  constexpr auto kMember = &Row::first;
+  for (const auto& [columns, expected] : std::vector<std::pair<RowColumns, double>>{
+           {none.sum(kMember, &itself, is_small), 6},
+           {none.min(kMember, &itself, is_small), 1},
+           {none.max(kMember, &itself, is_small), 3},
+           {none.earliest(kMember, &itself, is_small), 3},
+           {none.latest(kMember, &itself, is_small), 2},
+           {none.mean(kMember, &itself, is_small), 2},
+           {none.mean(kMember, &itself, &itself, is_small), 14.0 / 6},
+           {none.stddev(kMember, &itself, is_small), 1},
+           {none.quantile(kMember, &itself, 0.5, is_small), 2},
+           {none.exact_quantile(kMember, &itself, 1, is_small), 3}}) {
+    EXPECT_EQ(row_of(columns, {9, 3, std::nan(""), 1, 2, 7}).value().first, expected);
+    EXPECT_EQ(row_of(columns, {9}).value().first, std::nullopt);
+  }
+  EXPECT_EQ(row_of(none.sum(&Row::real, &itself, is_small), {9}).value().real, 0);
+}
+
+TEST(Columns, FindTheMedianOfCloseValues) {
+  const auto median = RowColumns().quantile(&Row::real, &itself, 0.5);
+  EXPECT_EQ(row_of(median, {1.1210, 1.1215, 1.1220}).value().real, 1.1215);
+  EXPECT_EQ(row_of(median, {1005, 1013, 1020}).value().real, 1013);
 }
 
 Topology lists_of(std::size_t bytes, bool appends) {

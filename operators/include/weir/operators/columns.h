@@ -3,6 +3,7 @@
 #include <weir/operators/internal/column_list.h>
 #include <weir/operators/internal/column_values.h>
 #include <weir/operators/internal/projection.h>
+#include <weir/operators/internal/usage.h>
 
 #include <cstdint>
 #include <functional>
@@ -25,8 +26,9 @@ namespace weir {
 /// pointer to one of its members.
 ///
 /// A `value_of` may return a `std::optional`, and its column skips `std::nullopt`. A column that can
-/// be left without a value needs a `std::optional` member. An overflow, or a value that the member
-/// cannot hold, is an error of the record that names the key.
+/// be left without a value needs a `std::optional` member. An overflow, a value that the member
+/// cannot hold, and a NaN or an infinity in a sum or a statistic are errors of the record that name
+/// the key.
 ///
 /// @code
 /// Columns<Bid, Stats>().count(&Stats::bids).max(&Stats::price, &Bid::price)
@@ -42,9 +44,11 @@ class Columns {
   using Count = typename List::Count;
   /// A pointer to the member of `Row` that holds a count.
   using CountMember = typename List::CountMember;
+  /// Selects the records of a column.
+  using Filter = std::function<bool(const V&)>;
 
   /// Adds the number of records that pass the filter.
-  [[nodiscard]] Columns count(CountMember member, std::function<bool(const V&)> filter = {}) const {
+  [[nodiscard]] Columns count(CountMember member, Filter filter = {}) const {
     Columns added = *this;
     added.list_.add_count({member, std::move(filter)});
     return added;
@@ -52,8 +56,9 @@ class Columns {
 
   /// Adds the exact number of distinct results of `value_of`. `std::nullopt` is not counted.
   template <internal::Projection<V> F>
-  [[nodiscard]] Columns count_distinct(CountMember member, F value_of) const {
-    return count_distinct(std::move(value_of), std::vector<Count>{Count{member}});
+  [[nodiscard]] Columns count_distinct(CountMember member, F value_of, Filter filter = {}) const {
+    return count_distinct(std::move(value_of),
+                          std::vector<Count>{Count{member, std::move(filter)}});
   }
   /// Adds several distinct counts with different filters, which share one stored row per value.
   template <internal::Projection<V> F>
@@ -136,14 +141,21 @@ class Columns {
     return added;
   }
   /// Adds the mean in which each value counts `weight_of` times. The member is a
-  /// `std::optional<double>`, which is empty while the weights add up to zero.
+  /// `std::optional<double>`, which is empty while the weights add up to zero. A `weight_of` that
+  /// returns `bool` is a filter.
   template <class T, class Owner, internal::Projection<V> F, internal::Projection<V> W>
   [[nodiscard]] Columns mean(T Owner::* member, F value_of, W weight_of) const {
     static_assert(internal::kIsOptional<T>,
                   "the weights can add up to zero: make the member a std::optional<double>");
     Columns added = *this;
-    added.add_statistic({Statistic::kMean, 0, added.list_.summary.add("weighted mean")}, member,
-                        std::move(value_of), std::move(weight_of));
+    const internal::StateColumn column{Statistic::kMean, 0,
+                                       added.list_.summary.add("weighted mean")};
+    if constexpr (std::is_same_v<internal::Projected<W, V>, bool>) {
+      added.add_statistic(column, member, only_if(std::move(value_of), std::move(weight_of)),
+                          kUnitWeight);
+    } else {
+      added.add_statistic(column, member, std::move(value_of), std::move(weight_of));
+    }
     return added;
   }
   /// Adds the sample standard deviation. The member is a `std::optional<double>`, which is empty
@@ -157,19 +169,78 @@ class Columns {
                         std::move(value_of), kUnitWeight);
     return added;
   }
-  /// Adds the least value that is not below `fraction` of all values, such as 0.95, with a relative
-  /// error under 1%. The member is a `double`.
+  /// Adds the least value that is not below `fraction` of all values, such as 0.95. The member is a
+  /// `double`. It is exact up to 1,000 different values. With more, its error is under 1% of both
+  /// that value and the range of all values.
   template <class T, class Owner, internal::Projection<V> F>
   [[nodiscard]] Columns quantile(T Owner::* member, F value_of, double fraction) const {
-    static_assert(require_optional<T, F>());
-    Columns added = *this;
-    added.add_statistic(
-        {Statistic::kQuantile, fraction, added.list_.summary.add_quantile(fraction)}, member,
-        std::move(value_of), kUnitWeight);
-    return added;
+    return add_quantile("quantile", Statistic::kQuantile, member, std::move(value_of), fraction);
+  }
+  /// Like `quantile()`, but always exact. A record takes time in proportion to the different values
+  /// of its row, and more than 50,000 are an error.
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns exact_quantile(T Owner::* member, F value_of, double fraction) const {
+    return add_quantile("exact quantile", Statistic::kExactQuantile, member, std::move(value_of),
+                        fraction);
   }
 
+  ///@{
+  /// Adds the same column for the records that pass the filter; `value_of` is not called for the
+  /// others. The member must be a `std::optional`, except that of a sum.
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns sum(Member member, F value_of, Filter filter) const {
+    return sum(member, only_if(std::move(value_of), std::move(filter)));
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns min(Member member, F value_of, Filter filter) const {
+    return min(member, only_if(std::move(value_of), std::move(filter)));
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns max(Member member, F value_of, Filter filter) const {
+    return max(member, only_if(std::move(value_of), std::move(filter)));
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns earliest(Member member, F value_of, Filter filter) const {
+    return earliest(member, only_if(std::move(value_of), std::move(filter)));
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns latest(Member member, F value_of, Filter filter) const {
+    return latest(member, only_if(std::move(value_of), std::move(filter)));
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns stddev(Member member, F value_of, Filter filter) const {
+    return stddev(member, only_if(std::move(value_of), std::move(filter)));
+  }
+  template <class Member, internal::Projection<V> F, internal::Projection<V> W>
+  [[nodiscard]] Columns mean(Member member, F value_of, W weight_of, Filter filter) const {
+    return mean(member, only_if(std::move(value_of), std::move(filter)), std::move(weight_of));
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns quantile(Member member, F value_of, double fraction, Filter filter) const {
+    return quantile(member, only_if(std::move(value_of), std::move(filter)), fraction);
+  }
+  template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns exact_quantile(Member member, F value_of, double fraction,
+                                       Filter filter) const {
+    return exact_quantile(member, only_if(std::move(value_of), std::move(filter)), fraction);
+  }
+  ///@}
+
   /// @cond INTERNAL
+  WEIR_USAGE(
+      count,
+      "count(&Row::member[, filter]): the member of the result comes first, and is a std::int64_t");
+  WEIR_USAGE(count_distinct, "count_distinct(&Row::int64_member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(sum, "sum(&Row::member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(min, "min(&Row::member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(max, "max(&Row::member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(earliest, "earliest(&Row::member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(latest, "latest(&Row::member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(mean, "mean(&Row::member, f[, weight][, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(stddev, "stddev(&Row::member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(quantile, "quantile(&Row::member, f, fraction[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(exact_quantile, "exact_quantile(&Row::member, f, fraction[, filter]): " WEIR_COLUMN);
+
   template <class Key>
   List list_for(std::string_view store) const {
     List list = list_;
@@ -196,9 +267,30 @@ class Columns {
     return true;
   }
 
+  template <class F>
+  static auto only_if(F value_of, Filter filter) {
+    using Value = std::optional<internal::PlainOf<internal::Projected<F, V>>>;
+    return [value_of = std::move(value_of), filter = std::move(filter)](const V& value) mutable {
+      return !filter || filter(value) ? Value(internal::project(value_of, value)) : Value();
+    };
+  }
+
+  template <class T, class Owner, class F>
+  Columns add_quantile(std::string_view name, Statistic statistic, T Owner::* member, F value_of,
+                       double fraction) const {
+    static_assert(require_optional<T, F>());
+    Columns added = *this;
+    added.add_statistic({statistic, fraction, added.list_.summary.add_quantile(name, fraction)},
+                        member, std::move(value_of), kUnitWeight);
+    return added;
+  }
+
   template <class Member, class F>
   Columns add_sum(Member member, F value_of) const {
-    Columns added = fold("sum", member, std::move(value_of),
+    const auto check = [](const auto& x, const std::string& column) {
+      internal::require_finite(internal::present(x), column);
+    };
+    Columns added = fold("sum", member, std::move(value_of), check,
                          [](auto& total, const auto& x, const std::string& column) {
                            internal::add_to_column(total, x, column);
                          });
@@ -210,7 +302,14 @@ class Columns {
   template <class Member, class F, class IsBetter>
   Columns add_extreme(std::string_view name, Member member, F value_of, IsBetter is_better) const {
     static_assert(require_optional<TypeOf<Member>, F>());
-    Columns added = fold(name, member, std::move(value_of),
+    const auto skip_nan = []<class T>([[maybe_unused]] T& x, const std::string& /*column*/) {
+      if constexpr (internal::kIsOptional<T>) {
+        if (internal::is_nan(*x)) {
+          x.reset();
+        }
+      }
+    };
+    Columns added = fold(name, member, std::move(value_of), skip_nan,
                          [is_better](auto& best, const auto& x, const std::string& /*column*/) {
                            if (is_better(x, best) || internal::is_nan(best)) {
                              best = x;
@@ -221,15 +320,18 @@ class Columns {
     }
     return added;
   }
-  template <class Member, class F, class Merge>
-  Columns fold(std::string_view name, Member member, F value_of, Merge merge) const {
+  template <class Member, class F, class Check, class Merge>
+  Columns fold(std::string_view name, Member member, F value_of, Check check, Merge merge) const {
     static_assert(std::is_member_object_pointer_v<Member>, "name the column as &Row::member");
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
     added.list_.add_member(member);
     added.list_.folds.push_back(
-        {[member, column, value_of = std::move(value_of)](const V& value, Row& row) mutable {
+        {[member, column, check, value_of = std::move(value_of)](const V& value, Row& row) mutable {
            internal::set_column(row.*member, internal::project(value_of, value), column);
+           if (!internal::is_missing(row.*member)) {
+             check(row.*member, column);
+           }
          },
          [member, column, merge](Row& row, const Row& other) {
            if (internal::is_missing(row.*member)) {

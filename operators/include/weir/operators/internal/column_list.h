@@ -72,7 +72,7 @@ struct ColumnSummary {
 
   // Both return the name of the column in errors.
   std::string add(std::string_view column);
-  std::string add_quantile(double fraction);
+  std::string add_quantile(std::string_view column, double fraction);
   // Rethrows the exception that is being handled. An error of a column gains the store and the key.
   [[noreturn]] void rethrow_for(ByteView key) const;
 };
@@ -166,7 +166,8 @@ struct ColumnList {
   void add_stateful(Stateful added) {
     summary.has_states = true;
     // The others depend on it through rounding, or through equal timestamps.
-    summary.depends_on_order |= added.column.statistic != Statistic::kQuantile;
+    summary.depends_on_order |= added.column.statistic != Statistic::kQuantile &&
+                                added.column.statistic != Statistic::kExactQuantile;
     stateful.push_back(std::move(added));
   }
 

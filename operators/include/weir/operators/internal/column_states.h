@@ -12,7 +12,14 @@
 
 namespace weir::internal {
 
-enum class Statistic : std::uint8_t { kMean, kStddev, kQuantile, kEarliest, kLatest };
+enum class Statistic : std::uint8_t {
+  kMean,
+  kStddev,
+  kQuantile,
+  kEarliest,
+  kLatest,
+  kExactQuantile
+};
 
 struct StateColumn {
   Statistic statistic = Statistic::kMean;

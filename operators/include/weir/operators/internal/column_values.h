@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/decimal_sum.h>
 #include <weir/operators/internal/projection.h>
 
 #include <chrono>
@@ -15,6 +16,7 @@
 namespace weir::internal {
 
 [[noreturn]] void throw_column_overflow(const std::string& column);
+[[noreturn]] void throw_column_not_finite(const std::string& column, double value);
 [[noreturn]] void throw_column_narrowing(const std::string& column, long double value);
 
 template <class Pointer>
@@ -42,6 +44,11 @@ template <class T>
 inline constexpr bool kIsWholeDuration = false;
 template <WholeNumber Rep, class Period>
 inline constexpr bool kIsWholeDuration<std::chrono::duration<Rep, Period>> = true;
+
+template <class T>
+inline constexpr bool kIsFloatDuration = false;
+template <std::floating_point Rep, class Period>
+inline constexpr bool kIsFloatDuration<std::chrono::duration<Rep, Period>> = true;
 
 template <class Member, class F, class V>
 concept NarrowingColumn =
@@ -110,13 +117,13 @@ void add_to_column(T& total, const T& value, [[maybe_unused]] const std::string&
     if (__builtin_add_overflow(total, value, &total)) [[unlikely]] {
       throw_column_overflow(column);
     }
-  } else if constexpr (kIsWholeDuration<T>) {
+  } else if constexpr (kIsWholeDuration<T> || kIsFloatDuration<T>) {
     typename T::rep ticks = total.count();
     add_to_column(ticks, value.count(), column);
     total = T(ticks);
   } else if constexpr (std::is_floating_point_v<T>) {
     const bool was_finite = std::isfinite(total) && std::isfinite(value);
-    total += value;
+    total = decimal_sum(total, value);
     if (was_finite && !std::isfinite(total)) [[unlikely]] {
       throw_column_overflow(column);
     }
@@ -125,11 +132,24 @@ void add_to_column(T& total, const T& value, [[maybe_unused]] const std::string&
   }
 }
 
+template <class T>
+void require_finite([[maybe_unused]] const T& value, [[maybe_unused]] const std::string& column) {
+  if constexpr (kIsFloatDuration<T>) {
+    require_finite(value.count(), column);
+  } else if constexpr (std::is_floating_point_v<T>) {
+    if (!std::isfinite(value)) [[unlikely]] {
+      throw_column_not_finite(column, static_cast<double>(value));
+    }
+  }
+}
+
 // A NaN compares with nothing, so as the first value it would hide all others.
 template <class T>
 bool is_nan([[maybe_unused]] const T& value) {
   if constexpr (std::is_floating_point_v<T>) {
     return std::isnan(value);
+  } else if constexpr (kIsFloatDuration<T>) {
+    return std::isnan(value.count());
   } else {
     return false;
   }

@@ -22,8 +22,8 @@ class PartialValues {
 
   // Adds `values` to those of the partial row with this number.
   FoldSpace add(ByteView values, std::size_t number, std::string& partial);
-  // Column states have grown by that much. They count toward the bound of all partial rows.
-  void count_states(std::size_t bytes) { bytes_ += bytes; }
+  // Column states have changed their size. They count toward the bound of all partial rows.
+  void count_states(std::size_t before, std::size_t after) { bytes_ = bytes_ + after - before; }
   void clear();
 
  private:
@@ -59,9 +59,9 @@ class ColumnsFold {
       const PartialRow<Row>& single = columns_.evaluate(value, {record.time, record.task});
       if (record.number == partials.size()) {
         partials.push_back({single.row, {}, single.states});
-        values_.count_states(single.states.size());
+        values_.count_states(0, single.states.size());
       } else {
-        merge(single, partials[record.number], record.survives_errors);
+        merge(single, partials[record.number]);
       }
       return values_.add(single.values, record.number, partials[record.number].values);
     } catch (...) {
@@ -71,13 +71,12 @@ class ColumnsFold {
   void clear() { values_.clear(); }
 
  private:
-  void merge(const PartialRow<Row>& single, PartialRow<Row>& partial, bool survives_errors) {
-    Row row = survives_errors ? Row(partial.row) : std::move(partial.row);
-    columns_.merge(row, single.row);
-    const ByteView states = columns_.merge_states(row, partial.states, single.row, single.states);
-    values_.count_states(states.size() - partial.states.size());
+  void merge(const PartialRow<Row>& single, PartialRow<Row>& partial) {
+    columns_.merge(partial.row, single.row);
+    const ByteView states =
+        columns_.merge_states(partial.row, partial.states, single.row, single.states);
+    values_.count_states(partial.states.size(), states.size());
     partial.states = states;
-    partial.row = std::move(row);
   }
 
   ColumnList<V, Row> columns_;

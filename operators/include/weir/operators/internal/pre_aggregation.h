@@ -35,8 +35,7 @@ struct FoldedRecord {
   ByteView key;
   Timestamp time = 0;
   std::int32_t task = 0;
-  std::size_t number = 0;        // of its partial aggregate
-  bool survives_errors = false;  // an exception must then leave that aggregate intact
+  std::size_t number = 0;  // of its partial aggregate
 };
 
 template <class Fold>
@@ -108,7 +107,10 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
   CombinerNode(const NodeSite& site, SinkBuffer& sink, TimeSlices slices, Fold fold)
       : CombinerCore(site, sink, std::move(slices)),
         fold_(std::move(fold)),
-        survives_errors_(site.task.response(ErrorStage::kProcessing) == ErrorResponse::kContinue) {}
+        keeps_records_apart_(
+            !std::is_same_v<Fold, CountFold> &&
+            (site.task.response(ErrorStage::kProcessing) == ErrorResponse::kContinue ||
+             site.task.response(ErrorStage::kProduction) == ErrorResponse::kContinue)) {}
 
   void receive(const K* key, const V& value, Flow& flow) override {
     if (is_null_key(key)) {
@@ -125,11 +127,14 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
       const std::size_t number = find(bytes, flow);
       FoldSpace space = FoldSpace::kLeft;
       if constexpr (FoldsInPlace<Fold>) {
-        space = fold_.add_in_place({bytes, flow.record.timestamp,
-                                    site_.task.place().partition.value(), number, survives_errors_},
-                                   plain_of(value), aggregates_);
+        space = fold_.add_in_place(
+            {bytes, flow.record.timestamp, site_.task.place().partition.value(), number},
+            plain_of(value), aggregates_);
       } else {
         add(plain_of(*key), value, number);
+      }
+      if (keeps_records_apart_ && space == FoldSpace::kLeft) {
+        space = FoldSpace::kPartialFull;
       }
       added(bytes, number, space, flow);
     });
@@ -142,8 +147,6 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
       ++(number == aggregates_.size() ? aggregates_.emplace_back() : aggregates_[number]);
     } else if (number == aggregates_.size()) {
       aggregates_.push_back(fold_.first(key, plain_of(value)));
-    } else if (survives_errors_) {
-      aggregates_[number] = fold_.add(key, plain_of(value), A(aggregates_[number]));
     } else {
       aggregates_[number] = fold_.add(key, plain_of(value), A(std::move(aggregates_[number])));
     }
@@ -168,7 +171,8 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
   }
 
   Fold fold_;
-  bool survives_errors_;  // a function that throws must then leave the aggregate intact
+  // An error policy that skipped a partial aggregate would skip its good records too.
+  bool keeps_records_apart_;
   std::vector<A> aggregates_;
   std::string scratch_;
 };

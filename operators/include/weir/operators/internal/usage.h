@@ -34,6 +34,7 @@
 #define WEIR_ROW_FUNCTION                                                                       \
   "(const V&), (const K&, const V&) or (const K&, const V&, const RecordContext&), where V is " \
   "the value type without std::optional"
+#define WEIR_COLUMN "the member of the result comes first; " WEIR_PROJECTION
 #define WEIR_REDUCER "a reducer takes (const V&, const V&) and returns V or std::optional<V>"
 #define WEIR_AGGREGATOR                                                                       \
   "init() returns A; an aggregator takes ([const K&,] const V&, A), the aggregate last, and " \
