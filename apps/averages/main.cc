@@ -40,8 +40,8 @@ void add_csv_options(CLI::App& app, CsvOptions& csv) {
   option("--date-format", csv.date_format, "FORMAT",
          "mdy, dmy, ymd or a strptime pattern such as %d/%m/%Y")
       ->check([](const std::string& format) -> std::string {
-        return cli::is_date_format(format) ? ""
-                                           : "expected mdy, dmy, ymd or a pattern such as %d/%m/%Y";
+        const Status checked = cli::check_date_format(format);
+        return checked.ok() ? "" : std::string(checked.error().message());
       });
   option("--decimal", csv.decimal, "point|comma", "Decimal separator")
       ->check(CLI::IsMember({"point", "comma"}).description(""));

@@ -74,6 +74,12 @@ Result<cli::DateReadings> RowClock::complete(cli::DateReadings date,
       is_local = zone_ && !cli::states_time_zone(text, date_format_) && !is_unix_time(text, date);
     }
   }
+  if (!date.zone_name.empty()) {
+    const std::chrono::seconds local(date.day_first.value_or(0) / 1000);
+    WEIR_TRY_ASSIGN(const std::chrono::seconds offset,
+                    cli::named_offset(date.zone_name, local, zone_ ? &*zone_ : nullptr));
+    return changed(date, [offset](Timestamp time) { return time - (1000 * offset.count()); });
+  }
   return is_local ? changed(date, [this](Timestamp time) { return from_local(time); }) : date;
 }
 

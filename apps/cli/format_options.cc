@@ -54,13 +54,10 @@ Status check_format(const FileFormat& format) {
     return Error(Errc::kInvalidArgument,
                  "--delimiter takes one ASCII character other than a space or a quotation mark");
   }
-  if (!format.date_format.empty() && !is_date_format(format.date_format)) {
-    return Error(Errc::kInvalidArgument,
-                 "--date-format takes mdy, dmy, ymd or a strptime pattern such as %d.%m.%Y");
-  }
+  WEIR_TRY(format.date_format.empty() ? Status() : check_date_format(format.date_format));
   if (!format.time_zone.empty() && !internal::TimeZone::load(format.time_zone)) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("unknown time zone '{}'; --time-zone takes UTC or a name from "
+                 fmt::format("unknown time zone '{}'; --time-zone takes UTC, -05:00 or a name from "
                              "/usr/share/zoneinfo, such as America/New_York",
                              escaped(format.time_zone)));
   }

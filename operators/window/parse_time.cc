@@ -5,35 +5,11 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
-#include <map>
 #include <optional>
 #include <string>
 
 namespace weir::internal {
 namespace {
-
-// The result is valid until the thread's next call.
-//
-// Bounds: kZonesMax, which is more than there are; then the thread loads them again.
-const std::optional<TimeZone>& cached_time_zone(std::string_view name) {
-  constexpr std::size_t kZonesMax = 1000;
-  thread_local std::map<std::string, std::optional<TimeZone>, std::less<>> zones;
-  if (const auto found = zones.find(name); found != zones.end()) {
-    return found->second;
-  }
-  if (zones.size() == kZonesMax) {
-    zones.clear();
-  }
-  return zones.emplace(name, TimeZone::load(std::string(name))).first->second;
-}
-
-bool pattern_has_year(std::string_view pattern) {
-  return std::ranges::any_of(
-      std::array{"%Y", "%F", "%y", "%D", "%s", "%c", "%x"},
-      [pattern](const char* field) { return pattern.find(field) != std::string_view::npos; });
-}
 
 Error unparsed_time(Errc code, std::string_view text, std::string_view problem) {
   constexpr std::size_t kShownBytesMax = 64;
@@ -41,39 +17,64 @@ Error unparsed_time(Errc code, std::string_view text, std::string_view problem) 
           fmt::format("the time {} {}", json_string(text.substr(0, kShownBytesMax)), problem)};
 }
 
+Result<std::int64_t> offset_of_parsed(std::string_view text, const PatternTime& read,
+                                      std::string_view zone_name) {
+  const TimeZone* zone = nullptr;
+  if (!zone_name.empty()) {
+    const std::optional<TimeZone>& loaded = TimeZone::cached(zone_name);
+    if (!loaded) {
+      return unparsed_time(
+          Errc::kInvalidConfig, text,
+          fmt::format(
+              "is in the unknown zone {}; use a name such as Europe/Berlin, and install tzdata",
+              json_string(zone_name)));
+    }
+    zone = &*loaded;
+  }
+  const std::int64_t local = read.time.seconds.count();
+  if (!read.zone_name.empty()) {
+    if (const std::optional<std::int64_t> offset =
+            offset_of_zone_name(read.zone_name, local, zone)) {
+      return *offset;
+    }
+    return unparsed_time(Errc::kInvalidArgument, text,
+                         "names an unknown or ambiguous zone; give parse_time() a zone that uses "
+                         "this name, or read an offset with %z");
+  }
+  if (zone == nullptr) {
+    return unparsed_time(Errc::kInvalidConfig, text,
+                         "has no offset; give parse_time() a zone, such as UTC or Europe/Berlin");
+  }
+  return local - zone->first_time_at(local);
+}
+
 }  // namespace
 
 Result<Iso8601Time> parse_zoned_time(std::string_view text, std::string_view pattern,
                                      std::string_view zone, std::chrono::duration<double> limit) {
-  std::optional<Iso8601Time> time = read_time_pattern(std::string(text), std::string(pattern));
-  if (!time) {
+  const Result<TimePattern>& compiled = TimePattern::cached(pattern);
+  if (!compiled.ok()) {
+    return compiled.error();
+  }
+  const std::optional<PatternTime> read = compiled->read(text);
+  if (!read) {
     return unparsed_time(Errc::kInvalidArgument, text,
                          fmt::format("does not match '{}'; correct it or the pattern", pattern));
   }
-  if (!pattern_has_year(pattern)) {
+  if (!compiled->has_year()) {
     return unparsed_time(Errc::kInvalidConfig, text,
                          "has no year; add one to the text, and %Y to the pattern");
   }
-  if (!pattern_states_zone(text, pattern)) {
-    if (zone.empty()) {
-      return unparsed_time(Errc::kInvalidConfig, text,
-                           "has no offset; give parse_time() a zone, such as UTC or Europe/Berlin");
-    }
-    const std::optional<TimeZone>& offsets = cached_time_zone(zone);
-    if (!offsets) {
-      return unparsed_time(
-          Errc::kInvalidConfig, text,
-          fmt::format("is in the unknown zone {}; use a name such as Europe/Berlin, and install "
-                      "tzdata",
-                      json_string(zone)));
-    }
-    time->seconds = std::chrono::seconds(offsets->first_time_at(time->seconds.count()));
+  Iso8601Time time = read->time;
+  if (!read->has_offset) {
+    WEIR_TRY_ASSIGN(const std::int64_t offset, offset_of_parsed(text, *read, zone));
+    time.seconds -= std::chrono::seconds(offset);
   }
-  if (std::chrono::abs(time->seconds) + std::chrono::seconds(1) > limit) {
+  if (std::chrono::abs(time.seconds) + std::chrono::seconds(1) > limit) {
     return unparsed_time(Errc::kInvalidArgument, text,
                          "is out of the range of its unit; use a coarser one");
   }
-  return *time;
+  return time;
 }
 
 }  // namespace weir::internal

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <utility>
 
 namespace weir::internal {
@@ -38,10 +39,13 @@ std::optional<TzifBlock> take_tzif_block(std::string_view& rest, std::size_t tim
   return block;
 }
 
-// The offset of "UTC" or of a name like "Fixed/UTC-03:30:00", up to a day.
+// The offset of "UTC", of "-05:00" or of a name like "Fixed/UTC-03:30:00", up to a day.
 std::optional<std::int64_t> fixed_zone_offset(std::string_view name) {
   if (name == "UTC") {
     return 0;
+  }
+  if (const std::optional<std::int64_t> offset = take_utc_offset(name)) {
+    return name.empty() ? offset : std::nullopt;
   }
   constexpr std::string_view kPattern = "Fixed/UTC+00:00:00";
   constexpr std::size_t kSign = kPattern.find('+');
@@ -87,6 +91,19 @@ std::optional<TimeZone> TimeZone::load(const std::string& name) {
   return file.ok() ? parse(*file) : std::nullopt;
 }
 
+// Bounds: kZonesMax, which is more than there are; then the thread loads them again.
+const std::optional<TimeZone>& TimeZone::cached(std::string_view name) {
+  constexpr std::size_t kZonesMax = 1000;
+  thread_local std::map<std::string, std::optional<TimeZone>, std::less<>> zones;
+  if (const auto found = zones.find(name); found != zones.end()) {
+    return found->second;
+  }
+  if (zones.size() == kZonesMax) {
+    zones.clear();
+  }
+  return zones.emplace(name, load(std::string(name))).first->second;
+}
+
 // The first block, with 32-bit times, is only for readers of version 1.
 std::optional<TimeZone> TimeZone::parse(std::string_view tzif) {
   const std::optional<TzifBlock> block =
@@ -105,6 +122,14 @@ std::optional<TimeZone> TimeZone::parse(std::string_view tzif) {
     }
     zone.transitions_.push_back(load_be<std::int64_t>(block->data.data() + (8 * i)));
     zone.offsets_.push_back(load_be<std::int32_t>(types + (type * kTzifTypeSize)));
+  }
+  const std::string_view names =
+      block->data.substr((9 * block->transitions) + (block->types * kTzifTypeSize));
+  for (const char* type = types; type != names.data(); type += kTzifTypeSize) {
+    constexpr std::size_t kNameBytesMax = 8;
+    const std::string_view name = names.substr(
+        std::min<std::size_t>(static_cast<unsigned char>(type[5]), names.size()), kNameBytesMax);
+    zone.abbreviations_.emplace_back(name.substr(0, name.find('\0')), load_be<std::int32_t>(type));
   }
   const std::string_view footer = tzif.substr(1, tzif.size() - 2);
   zone.rule_ = YearlyRule::parse(footer);
@@ -142,6 +167,20 @@ std::int64_t TimeZone::first_time_at(std::int64_t local) const {
     }
   }
   return low;
+}
+
+// Some loggers keep standard time all year, so the abbreviation need not be in use on that day.
+std::optional<std::int64_t> TimeZone::offset_named(std::string_view abbreviation,
+                                                   std::int64_t local) const {
+  for (const std::int64_t days : {0, -90, 90, -180, 180}) {
+    for (const auto& [name, offset] : abbreviations_) {
+      if (name == abbreviation &&
+          offset_at(local - offset + (days * civil::kSecondsPerDay)) == offset) {
+        return offset;
+      }
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace weir::internal

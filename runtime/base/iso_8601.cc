@@ -94,12 +94,22 @@ class IsoFields {
   const unsigned minute = two_digits_at(at + 14);
   IsoFields in(at + kMinuteBytes, at + text.size());
   const bool has_seconds = in.skip(':');
-  const unsigned second = has_seconds ? in.two_digits() : 0;
+  unsigned second = has_seconds ? in.two_digits() : 0;
   unsigned nanosecond = 0;
   int zone = 0;
-  if (hour > 23 || minute > 59 || second > 59 ||
-      (has_seconds && in.skip('.') && !in.fraction(nanosecond)) || !in.zone(zone)) {
+  if (hour > 23 || minute > 59 ||
+      (has_seconds && (in.skip('.') || in.skip(',')) && !in.fraction(nanosecond)) ||
+      !in.zone(zone)) {
     return std::nullopt;
+  }
+  if (second > 59) {
+    // In any zone, a leap second ends a quarter of an hour. Unix time has no room for it, so it
+    // becomes the last instant of its minute, which keeps its day and its order.
+    if (second > 60 || minute % 15 != 14) {
+      return std::nullopt;
+    }
+    second = 59;
+    nanosecond = 999'999'999;
   }
   return Iso8601Time{midnight + std::chrono::seconds((((hour * 60) + minute) * 60) + second) -
                          std::chrono::minutes(zone),

@@ -111,6 +111,16 @@ TEST(ParseTime, FollowsTheChangesOfTheClocks) {
   EXPECT_EQ(millis("2026-10-25 02:30", "%F %R", "Europe/Berlin"), 1'792'888'200'000);  // 00:30Z
 }
 
+TEST(ParseTime, AppliesEveryField) {
+  EXPECT_EQ(millis("2026-11-01 01:30:00 EST", "%F %T %Z", "America/New_York"), 1'793'514'600'000);
+  EXPECT_EQ(millis("2026-11-01 01:30:00 EDT", "%F %T %Z"), 1'793'511'000'000);
+  EXPECT_EQ(millis("2026-W11-7 04:00 PM", "%G-W%V-%u %H:%M %p", "-05:00"), 1'773'608'400'000);
+  EXPECT_THAT(parse_time("2026-07-01 12:05", "%F %H:%m", "UTC").error().message(),
+              HasSubstr("%m twice"));
+  EXPECT_THAT(parse_time("2026-07-01 12:05 IST", "%F %R %Z", "UTC").error().message(),
+              HasSubstr("ambiguous zone"));
+}
+
 TEST(ParseTime, GuessesNothing) {
   for (const char* text : {"2026-02-30", "2026-03-02 ", "26-03-02", ""}) {
     EXPECT_EQ(parse_time(text, "%F", "UTC").error().code(), Errc::kInvalidArgument) << text;

@@ -45,6 +45,12 @@ class CsvColumn {
   // What convert() makes of plain numbers, texts and times, which are also valid UTF-8. The text is
   // part of the cell, or is valid until the next call. Requires: the cell is not empty.
   CellText convert_usual(std::string_view cell);
+  // The next cell is that of the first row again.
+  void rewind() {
+    if (times_) {
+      times_->rewind();
+    }
+  }
 
  private:
   bool is_inferred_number(std::string_view cell) const;

@@ -125,6 +125,9 @@ Status CsvInput::open() {
       return std::move(status).error().with_context(notices_.place(record.line));
     }
   }
+  for (std::vector<Member>* members : {&value_members_, &field_members_}) {
+    std::ranges::for_each(*members, &CsvColumn::rewind, &Member::column);
+  }
   is_open_ = true;
   reader_ = CsvReader(head.separator, options_.row_bytes_max);
   reader_.append(text, end_);

@@ -2,6 +2,7 @@
 
 #include "apps/lib/input/ascii.h"
 #include "apps/lib/input/iso_time.h"
+#include "apps/lib/input/notices.h"
 
 #include <weir/operators/internal/time_pattern.h>
 
@@ -49,12 +50,21 @@ Time iso_time(std::string_view text) {
   return time.ok() ? Time(*time) : std::nullopt;
 }
 
-Time read_with_pattern(const std::string& text, const std::string& pattern) {
-  const std::optional<internal::Iso8601Time> time = internal::read_time_pattern(text, pattern);
-  if (!time) {
-    return std::nullopt;
+std::optional<internal::PatternTime> match_pattern(std::string_view text,
+                                                   std::string_view pattern) {
+  const Result<internal::TimePattern>& compiled = internal::TimePattern::cached(pattern);
+  return compiled.ok() ? compiled->read(text) : std::nullopt;
+}
+
+DateReadings read_with_pattern(std::string_view text, std::string_view pattern) {
+  const std::optional<internal::PatternTime> read = match_pattern(text, pattern);
+  if (!read) {
+    return {};
   }
-  return (time->seconds + std::chrono::floor<std::chrono::milliseconds>(time->fraction)).count();
+  const Timestamp time =
+      (read->time.seconds + std::chrono::floor<std::chrono::milliseconds>(read->time.fraction))
+          .count();
+  return {time, time, false, std::string(read->zone_name)};
 }
 
 // YYYYMMDDhhmm in the years 1900 to 2099.
@@ -199,7 +209,8 @@ std::optional<Timestamp> read_time_of_day(std::string_view text) {
 bool states_time_zone(std::string_view text, std::string_view format) {
   constexpr auto kNone = std::string_view::npos;
   if (format.find('%') != kNone) {
-    return internal::pattern_states_zone(text, format);
+    const std::optional<internal::PatternTime> read = match_pattern(text, format);
+    return read && (read->has_offset || !read->zone_name.empty());
   }
   // After the first colon, these characters occur only in offsets and in Z, UTC and GMT.
   const auto is_of_zone = [](char byte) {
@@ -211,9 +222,28 @@ bool states_time_zone(std::string_view text, std::string_view format) {
          std::ranges::any_of(text.substr(colon) | std::views::reverse, is_of_zone);
 }
 
-bool is_date_format(std::string_view format) {
-  return format == "mdy" || format == "dmy" || format == "ymd" ||
-         format.find('%') != std::string_view::npos;
+Status check_date_format(std::string_view format) {
+  if (format.find('%') != std::string_view::npos) {
+    const Result<internal::TimePattern>& pattern = internal::TimePattern::cached(format);
+    return pattern.ok() ? Status()
+                        : Error(Errc::kInvalidArgument,
+                                fmt::format("--date-format: {}", pattern.error().message()));
+  }
+  return format == "mdy" || format == "dmy" || format == "ymd"
+             ? Status()
+             : Error(Errc::kInvalidArgument,
+                     "--date-format takes mdy, dmy, ymd or a strptime pattern such as %d.%m.%Y");
+}
+
+Result<std::chrono::seconds> named_offset(std::string_view name, std::chrono::seconds local,
+                                          const internal::TimeZone* zone) {
+  if (const auto offset = internal::offset_of_zone_name(name, local.count(), zone)) {
+    return std::chrono::seconds(*offset);
+  }
+  return Error(Errc::kInvalidRecord,
+               fmt::format("the zone '{}' is unknown or ambiguous; set --time-zone to a zone that "
+                           "uses this name, or write the name itself in --date-format",
+                           shown_cell(name)));
 }
 
 std::int64_t finer_nanoseconds(std::string_view text) {
@@ -254,7 +284,7 @@ std::string clock_text(std::chrono::nanoseconds time) {
 
 DateReadings read_date(const std::string& text, const std::string& format, Timestamp now) {
   if (format.find('%') != std::string::npos) {
-    return only(read_with_pattern(text, format));
+    return read_with_pattern(text, format);
   }
   if (const Time time = text.size() >= 10 && text[4] == '-' ? iso_time(text) : std::nullopt) {
     return only(time);

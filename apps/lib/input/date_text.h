@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/operators/internal/time_zone.h>
+#include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
 
 #include <chrono>
@@ -14,7 +16,8 @@ namespace weir::cli {
 struct DateReadings {
   std::optional<Timestamp> month_first;
   std::optional<Timestamp> day_first;
-  bool needs_format = false;  // as in 24-01-15, the year could be first or last
+  bool needs_format = false;   // as in 24-01-15, the year could be first or last
+  std::string zone_name = {};  // what %Z matched; the caller applies named_offset()
 
   bool is_valid() const { return month_first || day_first; }
 };
@@ -26,10 +29,15 @@ DateReadings read_date(const std::string& text, const std::string& format, Times
 // "9:30", "4:00:00 PM" or "16:00 +01:00" as milliseconds after midnight UTC.
 std::optional<Timestamp> read_time_of_day(std::string_view text);
 
-// Whether a date or a time of day has an offset or says UTC. `format` is as for read_date().
+// Whether a date or a time of day has an offset or a zone. `format` is as for read_date().
 bool states_time_zone(std::string_view text, std::string_view format);
 
-bool is_date_format(std::string_view format);
+// Errors: kInvalidArgument.
+Status check_date_format(std::string_view format);
+
+// As internal::offset_of_zone_name(). `zone` is that of --time-zone. Errors: kInvalidRecord.
+Result<std::chrono::seconds> named_offset(std::string_view name, std::chrono::seconds local,
+                                          const internal::TimeZone* zone);
 
 // What the functions above cut off a time: the digits of its seconds beyond the milliseconds.
 std::int64_t finer_nanoseconds(std::string_view text);

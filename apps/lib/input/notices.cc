@@ -15,7 +15,8 @@ constexpr std::array<std::pair<unsigned, std::string_view>, 6> kNoteTexts{{
     {CellValue::kShortYear,
      "; two-digit years mean 1969 to 2068, so give any other year four digits"},
     {CellValue::kRepeatedTime,
-     "; the clocks show this time twice, and the earlier is taken, so add an offset to the later"},
+     "; the clocks show this time twice, so the order of the rows decides; unless they are in "
+     "the order of their events, add offsets"},
     {CellValue::kSkippedTime, "; the clocks skip this time, so check --time-zone"},
     {CellValue::kOtherUnit,
      "; in the unit of its member it is no plausible time, so set --time-unit or --date-format"},

@@ -8,9 +8,7 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
-#include <cmath>
 
 namespace weir::cli {
 namespace {
@@ -61,6 +59,38 @@ bool is_unix_time(const std::string& cell, Timestamp time) {
   return number && cell.size() >= 9 && (time == *number || time / 1000 == *number);
 }
 
+// "1.5e3" as "1500.0", because a double would lose the last digits of a time in nanoseconds.
+std::optional<std::string> without_exponent(std::string_view number, std::size_t mark) {
+  constexpr std::int64_t kExponentMax = 30;
+  const std::string_view power = number.substr(mark + 1);
+  const std::optional<std::int64_t> places =
+      whole_number(power.substr(power.find_first_of("+-") == 0 ? 1 : 0));
+  const std::size_t sign = number.starts_with('-') ? 1 : 0;
+  std::string digits(number.substr(sign, mark - sign));
+  const std::size_t point = std::min(digits.find('.'), digits.size());
+  digits.erase(point, 1);
+  if (!places || *places > kExponentMax || digits.empty() ||
+      !std::ranges::all_of(digits, is_digit)) {
+    return std::nullopt;
+  }
+  const std::string zeros(static_cast<std::size_t>(*places), '0');
+  return fmt::format("{}0{}0", number.substr(0, sign),
+                     power.starts_with('-') ? (zeros + digits).insert(point, ".")
+                                            : (digits + zeros).insert(point + zeros.size(), "."));
+}
+
+// The last word of "2024-10-27 02:30 CEST", or nothing. read_date() knows UTC, GMT, AM and PM.
+std::string_view trailing_zone_name(std::string_view cell) {
+  const std::size_t space = cell.rfind(' ');
+  if (space == std::string_view::npos || cell.find(':') > space) {
+    return {};
+  }
+  const std::string_view word = cell.substr(space + 1);
+  const bool is_name = word.size() >= 3 && word[0] >= 'A' && word[0] <= 'Z' &&
+                       !is_digit(word.back()) && word != "UTC" && word != "GMT";
+  return is_name ? word : std::string_view();
+}
+
 Error no_time(const std::string& cell) {
   return {Errc::kInvalidRecord,
           fmt::format("'{}' is not a time; set --date-format to mdy, dmy or a pattern such as "
@@ -96,8 +126,11 @@ TimeSpelling TimeSpelling::of(const FileFormat& format, const Notices& notices) 
 TimeColumn::TimeColumn(Kind kind, std::optional<TimeUnit> unit, TimeSpelling spelling)
     : kind_(unit && unit->numerator >= kSecondsPerDay ? Kind::kDate : kind),
       unit_(unit),
-      spelling_(std::move(spelling)),
-      has_pattern_(spelling_.date_format.find('%') != std::string::npos) {
+      spelling_(std::move(spelling)) {
+  if (spelling_.date_format.find('%') != std::string::npos) {
+    pattern_ = internal::TimePattern::compile(spelling_.date_format).value();
+  }
+  rewind();
   if (unit && (unit->denominator < kNanosPerSecond || unit->is_epoch) && spelling_.unit.empty()) {
     const auto count_at = [&](int year) {
       return static_cast<std::int64_t>(start_of_year(year) / kNanosPerSecond * unit->denominator /
@@ -111,10 +144,9 @@ std::optional<TimeColumn::Count> TimeColumn::read_count(const std::string& cell)
   if (cell.find_first_not_of("-+.eE0123456789") != std::string::npos) {
     return std::nullopt;
   }
-  if (double number = 0; cell.find_first_of("eE") != std::string::npos) {
-    const auto [end, error] = std::from_chars(cell.data(), cell.data() + cell.size(), number);
-    const bool is_valid = error == std::errc() && end == cell.data() + cell.size();
-    return is_valid ? read_count(fmt::format("{:.6f}", number)) : std::nullopt;
+  if (const std::size_t mark = cell.find_first_of("eE"); mark != std::string::npos) {
+    const std::optional<std::string> plain = without_exponent(cell, mark);
+    return plain ? read_count(*plain) : std::nullopt;
   }
   const bool is_negative = cell.starts_with('-');
   const std::string_view text = std::string_view(cell).substr(is_negative ? 1 : 0);
@@ -138,7 +170,8 @@ void TimeColumn::learn_order(const DateReadings& readings) {
 void TimeColumn::learn(std::span<const std::string* const> cells) {
   bool are_spreadsheet_days = unit_.has_value() && !cells.empty();
   for (const std::string* const cell : cells) {
-    learn_order(read_date(*cell, spelling_.date_format, kCenturyPivot));
+    const std::string date = cell->substr(0, cell->size() - trailing_zone_name(*cell).size());
+    learn_order(read_date(date, spelling_.date_format, kCenturyPivot));
     const std::optional<Count> count = unit_ ? read_count(*cell) : std::nullopt;
     const bool is_early = count && count->billionths > 0 && count->in(*unit_) < start_of_year(1980);
     are_spreadsheet_days &= (is_early || (count && kind_ == Kind::kDate)) &&
@@ -148,42 +181,22 @@ void TimeColumn::learn(std::span<const std::string* const> cells) {
     }
   }
   counting_ = are_spreadsheet_days ? Counting::kSpreadsheetDays : counting_;
+  rewind();
 }
 
-// Returns the notes. A time that the clocks show twice is the earlier one, and one that they skip is
-// the change.
-unsigned TimeColumn::move_to_utc(std::chrono::seconds& time) {
-  const internal::TimeZone& zone = *spelling_.zone;
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  if (day != steady_day_) {
-    // No offset exceeds a day, and no zone changes twice within two days.
-    const auto offset_after = [&](std::int64_t days) {
-      return zone.offset_at((day.count() + days) * kSecondsPerDay);
-    };
-    if (const std::int64_t offset = offset_after(1);
-        offset == offset_after(-1) && offset == offset_after(3)) {
-      steady_day_ = day;
-      steady_offset_ = std::chrono::seconds(offset);
-    }
+void TimeColumn::rewind() {
+  if (spelling_.zone != nullptr && kind_ == Kind::kInstant) {
+    local_times_.emplace(*spelling_.zone);
   }
-  if (day == steady_day_) {
-    time -= steady_offset_;
-    return 0;
-  }
-  const std::int64_t local = time.count();
-  const std::int64_t first = zone.first_time_at(local);
-  const std::int64_t last = local - zone.offset_at(first + kSecondsPerDay);
-  time = std::chrono::seconds(first);
-  if (first + zone.offset_at(first) != local) {
-    return CellValue::kSkippedTime;
-  }
-  return last > first && last + zone.offset_at(last) == local ? CellValue::kRepeatedTime : 0U;
 }
 
 CellText TimeColumn::to_text(internal::Iso8601Time time, bool has_zone, unsigned notes) {
   const bool is_local = !has_zone && kind_ == Kind::kInstant;
-  if (is_local && spelling_.zone != nullptr) {
-    notes |= move_to_utc(time.seconds);
+  if (is_local && local_times_) {
+    const LocalTimes::Instants instants = local_times_->instants_of(time.seconds.count());
+    time.seconds = std::chrono::seconds(local_times_->choose(instants));
+    notes |= instants.is_skipped ? CellValue::kSkippedTime : 0U;
+    notes |= instants.first != instants.last ? CellValue::kRepeatedTime : 0U;
   }
   const auto days = std::chrono::floor<std::chrono::days>(time.seconds);
   const std::chrono::nanoseconds clock = time.seconds - days + time.fraction;
@@ -281,9 +294,27 @@ Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count
   return is_read_as_it_is ? CellValue{cell} : counted_time(cell, count, *unit_, 0);
 }
 
+// A date and a local time stay as they are written.
+Result<CellValue> TimeColumn::in_named_zone(internal::PatternTime read, unsigned notes) {
+  if (!read.zone_name.empty() && kind_ == Kind::kInstant) {
+    WEIR_TRY_ASSIGN(const std::chrono::seconds offset,
+                    named_offset(read.zone_name, read.time.seconds, spelling_.zone.get()));
+    read.time.seconds -= offset;
+    read.has_offset = true;
+  }
+  return to_value(read.time, read.has_offset, notes);
+}
+
+Result<CellValue> TimeColumn::convert_by_pattern(const std::string& cell) {
+  const std::optional<internal::PatternTime> read = pattern_->read(cell);
+  return read ? in_named_zone(*read, 0) : CellValue();
+}
+
 Result<CellValue> TimeColumn::convert_text(const std::string& cell) {
   const std::string& format = spelling_.date_format;
-  const DateReadings readings = read_date(cell, format, kCenturyPivot);
+  const std::string_view zone_name = trailing_zone_name(cell);
+  const std::string date = cell.substr(0, cell.size() - zone_name.size());
+  const DateReadings readings = read_date(date, format, kCenturyPivot);
   if (unit_ && order_ == DateOrder::kUnknown) {  // JSON has no sample
     learn_order(readings);
   }
@@ -301,15 +332,15 @@ Result<CellValue> TimeColumn::convert_text(const std::string& cell) {
   }
   // A year of two digits depends on the present, which is here on the other side of the year 2000.
   constexpr Timestamp kYear2000 = 946'684'800'000;
-  const DateReadings other = read_date(cell, format, *time < kYear2000 ? 2 * kCenturyPivot : 0);
+  const DateReadings other = read_date(date, format, *time < kYear2000 ? 2 * kCenturyPivot : 0);
   const bool has_century = time == other.month_first || time == other.day_first;
-  return to_value(
-      split_nanos((WideNanos{*time} * 1'000'000) + finer_nanoseconds(cell)),
-      states_time_zone(cell, format) || is_unix_time(cell, *time),
-      (has_pattern_ ? 0U : CellValue::kRespelled) | (has_century ? 0U : CellValue::kShortYear));
+  const bool has_offset = states_time_zone(date, format) || is_unix_time(date, *time);
+  return in_named_zone({split_nanos((WideNanos{*time} * 1'000'000) + finer_nanoseconds(date)),
+                        has_offset, has_offset ? std::string_view() : zone_name},
+                       CellValue::kRespelled | (has_century ? 0U : CellValue::kShortYear));
 }
 
-CellText TimeColumn::convert_iso(std::string_view cell) {
+CellText TimeColumn::convert_iso(std::string_view cell, Cells wanted) {
   const std::optional<internal::Iso8601Time> time = internal::parse_iso_8601(cell);
   if (!time) {
     return {};
@@ -319,14 +350,26 @@ CellText TimeColumn::convert_iso(std::string_view cell) {
   const bool has_zone = cell.ends_with('Z') || (!lacks_zone && states_time_zone(cell, {}));
   const bool is_normal =
       cell.size() == 20 && cell[10] == 'T' && cell[19] == 'Z' && kind_ != Kind::kDate;
-  return (has_zone && unit_) || is_normal ? CellText{cell, true} : to_text(*time, has_zone, 0);
+  // Other programs may not read a leap second or a comma.
+  const bool is_rare = cell.size() > 19 && (cell[17] == '6' || cell[19] == ',');
+  if (((has_zone && unit_) || is_normal) && !is_rare) {
+    return {cell, true};
+  }
+  if (wanted == Cells::kUsual && !has_zone && local_times_) {
+    // A cell with a note is converted again, and would count as two rows.
+    if (const auto instants = local_times_->instants_of(time->seconds.count());
+        instants.first != instants.last) {
+      return {};
+    }
+  }
+  return to_text(*time, has_zone, 0);
 }
 
 CellText TimeColumn::convert_usual(std::string_view cell) {
-  if (has_pattern_) {
+  if (pattern_) {
     return {};
   }
-  CellText time = convert_iso(cell);
+  CellText time = convert_iso(cell, Cells::kUsual);
   if (time.text.empty() && counting_ != Counting::kSpreadsheetDays && !cell.starts_with('0')) {
     const bool takes_fraction = unit_ && unit_->is_epoch && plain_decimal_size(cell) == cell.size();
     const std::int64_t count =
@@ -338,19 +381,20 @@ CellText TimeColumn::convert_usual(std::string_view cell) {
 
 // A pattern comes first, but the other columns of its file may be in ISO 8601.
 Result<CellValue> TimeColumn::convert(const std::string& cell) {
-  if (has_pattern_) {
-    if (Result<CellValue> value = convert_text(cell); !value.ok() || !value->json.empty()) {
+  if (pattern_) {
+    if (Result<CellValue> value = convert_by_pattern(cell); !value.ok() || !value->json.empty()) {
       return value;
     }
   }
-  if (const CellText time = convert_iso(cell); !time.text.empty()) {
+  if (const CellText time = convert_iso(cell, Cells::kAll); !time.text.empty()) {
     return time.value();
   }
   const std::optional<Count> count = read_count(cell);
-  if (count && (!spelling_.unit.empty() || (unit_ && !has_pattern_))) {
+  if (count && (!spelling_.unit.empty() || (unit_ && !pattern_))) {
     return convert_count(cell, *count);
   }
-  if (Result<CellValue> value = convert_text(cell); !value.ok() || !value->json.empty()) {
+  if (Result<CellValue> value = pattern_ ? CellValue() : convert_text(cell);
+      !value.ok() || !value->json.empty()) {
     return value;
   }
   if (unit_) {

@@ -1,9 +1,11 @@
 #pragma once
 
 #include "apps/lib/input/date_text.h"
+#include "apps/lib/input/local_times.h"
 #include "apps/lib/input/notices.h"
 
 #include <weir/main/file_format.h>
+#include <weir/operators/internal/time_pattern.h>
 #include <weir/operators/internal/time_zone.h>
 #include <weir/runtime/iso_8601.h>
 #include <weir/runtime/result.h>
@@ -36,7 +38,8 @@ struct TimeSpelling {
   bool days_need_zone = false;                     // the program has windows in a time zone
 };
 
-// Converts the dates and times of one column or member to JSON.
+// Converts the dates and times of one column or member to JSON. With a zone, it needs the cells in
+// the order of their rows (LocalTimes).
 class TimeColumn {
  public:
   enum class Kind { kInstant, kLocalTime, kDate };
@@ -46,6 +49,8 @@ class TimeColumn {
 
   // Takes the order of day and month, and the meaning of numbers, from a sample.
   void learn(std::span<const std::string* const> cells);
+  // The next cell is that of the first row again.
+  void rewind();
   // Errors: kInvalidArgument if an option must decide, kInvalidRecord; both name the option.
   Result<CellValue> convert(const std::string& cell);
   // What convert() makes of ISO 8601 and of plausible counts of the member's unit. The text is the
@@ -56,6 +61,7 @@ class TimeColumn {
   enum class DateOrder { kUnknown, kMonthFirst, kDayFirst, kMixed };
   // What the numbers so far have counted, if a unit's time was not plausible.
   enum class Counting { kUnknown, kOwnUnit, kOtherUnit, kSpreadsheetDays };
+  enum class Cells { kUsual, kAll };
   struct Count;
 
   static std::optional<Count> read_count(const std::string& cell);
@@ -65,21 +71,20 @@ class TimeColumn {
                                  unsigned notes);
   std::optional<CellValue> other_reading(const std::string& cell, const Count& count);
   Result<CellValue> convert_text(const std::string& cell);
+  Result<CellValue> convert_by_pattern(const std::string& cell);
+  Result<CellValue> in_named_zone(internal::PatternTime read, unsigned notes);
   void learn_order(const DateReadings& readings);
-  CellText convert_iso(std::string_view cell);
-  unsigned move_to_utc(std::chrono::seconds& time);
+  CellText convert_iso(std::string_view cell, Cells wanted);
   CellText to_text(internal::Iso8601Time time, bool has_zone, unsigned notes);
   CellValue to_value(internal::Iso8601Time time, bool has_zone, unsigned notes);
 
   Kind kind_;
   std::optional<TimeUnit> unit_;
   TimeSpelling spelling_;
-  bool has_pattern_;
+  std::optional<internal::TimePattern> pattern_;
   // The counts of `unit_` that are read as they are: from the first, and below the second.
   std::pair<std::int64_t, std::int64_t> usual_counts_;
-  // The last local day that was far from a change of the clocks, and the zone's offset on it.
-  std::optional<std::chrono::days> steady_day_;
-  std::chrono::seconds steady_offset_{};
+  std::optional<LocalTimes> local_times_;  // if instants have a zone
   std::array<char, 16 + kClockTextBytesMax> text_{};
   DateOrder order_ = DateOrder::kUnknown;
   Counting counting_ = Counting::kUnknown;

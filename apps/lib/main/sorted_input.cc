@@ -164,7 +164,8 @@ Result<Timestamp> SortedInput::time_of(const Target& target, const Result<Timest
     WEIR_TRY(becomes_dead_letter ? Status() : time.status());
   } else if (*time < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
     return Error(Errc::kInvalidTimestamp,
-                 "its event time is before 1970; correct it, or skip such records with --config "
+                 "its event time is before 1970, which a record's timestamp cannot be; read it "
+                 "as an ordinary member, or skip such records with --config "
                  "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp");
   } else if (*time >= 0 && target.has_payload_time) {
     target.totals.earliest = std::min(target.totals.earliest, *time);

@@ -17,7 +17,7 @@ Result<Iso8601Time> parse_zoned_time(std::string_view text, std::string_view pat
 }  // namespace internal
 
 /// Parses all of `text` by a `strptime` pattern, and rounds down to `Unit`. Seconds may have a
-/// fraction, and `%Z` skips the name of a zone unless that is UTC or GMT.
+/// fraction, and every field takes effect, also the name of a zone (`docs/reference/files.md`).
 ///
 /// A time without an offset is in `zone`, such as `Europe/Berlin` or `UTC`. A time that the clocks
 /// show twice is the earlier one, and one that they skip is the moment of the change. Each thread
@@ -29,7 +29,8 @@ Result<Iso8601Time> parse_zoned_time(std::string_view text, std::string_view pat
 /// @endcode
 ///
 /// Errors: `kInvalidArgument` if the text does not match or is out of the range of `Unit`.
-/// `kInvalidConfig` if the pattern has no year, or a zone is needed and is missing or unknown.
+/// `kInvalidConfig` if the pattern has no year or has a field that cannot take effect, or if a zone
+/// is needed and is missing or unknown.
 template <class Unit = std::chrono::milliseconds>
 Result<std::chrono::sys_time<Unit>> parse_time(std::string_view text, std::string_view pattern,
                                                std::string_view zone = {}) {
