@@ -154,6 +154,8 @@ void define_consume(CommandLine& line) {
   std::vector<std::string> formats = field_formats();
   formats.emplace_back(kSchemaFormat);
   add_record_format(command, options.format, formats);
+  command.add_flag("--readable", options.format.is_readable,
+                   "Print the times in an application's results, and timestamps, as ISO 8601");
   add_registry_options(command, options.registry);
 }
 

@@ -20,7 +20,7 @@ using report::NumberFormat;
 // "key" and "value" always hold the stored bytes, so a decoded field gets its own name.
 void add_decoded_field(std::string& object, std::string_view name, const NullableBytes& bytes,
                        const std::string& format, const std::optional<std::string>& decoded) {
-  if (format != "string") {
+  if (format != "string" || decoded) {
     object.pop_back();
     const std::string json = decoded ? *decoded : value_json(format, bytes.view_or_empty());
     object += fmt::format(R"(,"{}":{}}})", name, bytes.is_null() ? "null" : json);
@@ -33,14 +33,36 @@ std::optional<internal::OutputKeys::Window> window_of(const RecordFormat& text,
                                                      : std::nullopt;
 }
 
+DecodedFields readable_fields(Format format, const RecordFormat& text, const RecordView& record) {
+  const auto show = [format](const std::optional<ReadableJson>& form,
+                             const NullableBytes& bytes) -> std::optional<std::string> {
+    if (!form || bytes.is_null()) {
+      return std::nullopt;
+    }
+    const std::string json = form->of(bytes.view());
+    return format != Format::kJson && json.starts_with('"') ? json.substr(1, json.size() - 2)
+                                                            : json;
+  };
+  const auto window = window_of(text, record);
+  return {show(text.readable_keys, window ? NullableBytes(window->key) : record.key),
+          show(text.readable_values, record.value)};
+}
+
+std::string timestamp_text(const RecordFormat& text, Timestamp time) {
+  return text.is_readable && time >= 0
+             ? text.windowed_keys.value_or(internal::OutputKeys(internal::OutputType()))
+                   .time_text(time)
+             : std::to_string(time);
+}
+
 void print_json_record(Output& out, const RecordFormat& text, const TopicPartition& partition,
                        const RecordView& record, const DecodedFields& decoded) {
   std::string object = json_record(partition, record);
   if (const auto window = window_of(text, record)) {
     object.pop_back();
     object += fmt::format(R"(,"decodedKey":{{"key":{},"start":"{}","end":{}}}}})",
-                          value_json(text.key_format, window->key), window->start,
-                          window->end.empty() ? "null" : '"' + window->end + '"');
+                          decoded.key ? *decoded.key : value_json(text.key_format, window->key),
+                          window->start, window->end.empty() ? "null" : '"' + window->end + '"');
   } else {
     add_decoded_field(object, "decodedKey", record.key, text.key_format, decoded.key);
   }
@@ -72,6 +94,50 @@ std::string headers_text(const HeadersView& headers) {
                         header.value.is_null() ? ByteView("null") : header.value.view());
   }
   return text.empty() ? "NO_HEADERS" : text;
+}
+
+void print_text_record(Output& out, const RecordFormat& text, const TopicPartition& partition,
+                       const RecordView& record, const DecodedFields& decoded) {
+  const auto write = [&](std::string_view field) {
+    if (text.escapes) {
+      out.write(escaped(field));
+    } else {
+      out.write(field);
+    }
+  };
+  const auto write_field = [&](const NullableBytes& bytes, const std::string& field_format,
+                               const std::optional<std::string>& decoded_field) {
+    if (decoded_field) {
+      write(*decoded_field);
+    } else if (std::string_view(field_format) == "string" && !bytes.is_null()) {
+      write(bytes.view());
+    } else {
+      write(field_text(bytes, field_format));
+    }
+  };
+  if (text.print_timestamp) {
+    out.write(
+        fmt::format("CreateTime:{}{}", timestamp_text(text, record.timestamp), text.separator));
+  }
+  if (text.print_offset) {
+    out.write(fmt::format("Partition:{}{}Offset:{}{}", partition.partition.value(), text.separator,
+                          record.offset.value(), text.separator));
+  }
+  if (text.print_headers) {
+    write(headers_text(record.headers));
+    out.write(text.separator);
+  }
+  if (text.print_key) {
+    const auto window = window_of(text, record);
+    write_field(window ? NullableBytes(window->key) : record.key, text.key_format, decoded.key);
+    if (window) {
+      out.write(fmt::format("{0}{1}{0}{2}", text.separator, window->start,
+                            window->end.empty() ? "null" : window->end));
+    }
+    out.write(text.separator);
+  }
+  write_field(record.value, text.value_format, decoded.value);
+  out.write("\n");
 }
 
 }  // namespace
@@ -106,49 +172,12 @@ bool hint_if_binary(const RecordFormat& text, const RecordView& record) {
 void print_record(Output& out, Format format, const RecordFormat& text,
                   const TopicPartition& partition, const RecordView& record,
                   const DecodedFields& decoded) {
-  if (format == Format::kJson) {
-    print_json_record(out, text, partition, record, decoded);
-    return;
+  const auto print = format == Format::kJson ? print_json_record : print_text_record;
+  if (text.readable_keys || text.readable_values) {
+    print(out, text, partition, record, readable_fields(format, text, record));
+  } else {
+    print(out, text, partition, record, decoded);
   }
-  const auto write = [&](std::string_view field) {
-    if (text.escapes) {
-      out.write(escaped(field));
-    } else {
-      out.write(field);
-    }
-  };
-  const auto write_field = [&](const NullableBytes& bytes, const std::string& field_format,
-                               const std::optional<std::string>& decoded_field) {
-    if (decoded_field) {
-      write(*decoded_field);
-    } else if (std::string_view(field_format) == "string" && !bytes.is_null()) {
-      write(bytes.view());
-    } else {
-      write(field_text(bytes, field_format));
-    }
-  };
-  if (text.print_timestamp) {
-    out.write(fmt::format("CreateTime:{}{}", record.timestamp, text.separator));
-  }
-  if (text.print_offset) {
-    out.write(fmt::format("Partition:{}{}Offset:{}{}", partition.partition.value(), text.separator,
-                          record.offset.value(), text.separator));
-  }
-  if (text.print_headers) {
-    write(headers_text(record.headers));
-    out.write(text.separator);
-  }
-  if (text.print_key) {
-    const auto window = window_of(text, record);
-    write_field(window ? NullableBytes(window->key) : record.key, text.key_format, decoded.key);
-    if (window) {
-      out.write(fmt::format("{0}{1}{0}{2}", text.separator, window->start,
-                            window->end.empty() ? "null" : window->end));
-    }
-    out.write(text.separator);
-  }
-  write_field(record.value, text.value_format, decoded.value);
-  out.write("\n");
 }
 
 }  // namespace weir::cli

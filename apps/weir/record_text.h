@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/output.h"
+#include "apps/cli/readable_json.h"
 
 #include <weir/operators/internal/output_types.h>
 #include <weir/runtime/record.h>
@@ -25,6 +26,10 @@ struct RecordFormat {
   // Set if the keys have windows. `key_format` then applies to the rest of a key.
   std::optional<internal::OutputKeys> windowed_keys = {};
   bool escapes = stdout_is_terminal();  // files and pipes receive the bytes unchanged
+  bool is_readable = false;
+  // Set for --readable, if the recorded type is JSON with known members or is binary.
+  std::optional<ReadableJson> readable_keys = {};
+  std::optional<ReadableJson> readable_values = {};
 };
 
 // The format of keys and values that name their schema in a registry.

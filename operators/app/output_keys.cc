@@ -22,11 +22,9 @@ bool is_binary_layout(std::string_view layout) {
 
 OutputKeys::OutputKeys(const OutputType& type)
     : layout_(type.key_layout), size_ms_(type.windows.size_ms) {
-  std::string_view text = type.key_layout;
-  const state::TypeLayout key = state::take_layout(text);
-  if ((key.is("windowed", 1) || key.is("session_windowed", 1)) && layout_.ends_with('>')) {
-    times_ = key.name == "windowed" ? 1 : 2;
-    layout_ = layout_.substr(key.name.size() + 1, layout_.size() - key.name.size() - 2);
+  if (const auto windowed = state::WindowedLayout::of(type.key_layout)) {
+    times_ = windowed->is_session ? 2 : 1;
+    layout_ = windowed->key;
   }
   if (type.windows.time_zone.empty() ||
       type.windows.calendar_unit > static_cast<std::uint32_t>(CalendarUnit::kYear)) {
@@ -41,16 +39,13 @@ OutputKeys::OutputKeys(const OutputType& type)
 }
 
 std::optional<OutputKeys::Window> OutputKeys::split(ByteView bytes) const {
-  if (times_ == 0 || bytes.size() < times_ * sizeof(Timestamp)) {
+  const auto parts = state::WindowedLayout{layout_, has_sessions()}.split(bytes);
+  if (!has_windows() || !parts) {
     return std::nullopt;
   }
-  // The start is last. A session has its end before that.
-  const ByteView key = bytes.substr(0, bytes.size() - (times_ * sizeof(Timestamp)));
-  const auto start = load_be<Timestamp>(bytes.data() + bytes.size() - sizeof(Timestamp));
-  const Timestamp end =
-      has_sessions() ? load_be<Timestamp>(bytes.data() + key.size()) : end_of(start);
-  return Window{key, time_text(start), end < 0 ? std::string() : time_text(end),
-                start + offset_ms_at(start)};
+  const Timestamp end = parts->end ? *parts->end : end_of(parts->start);
+  return Window{parts->key, time_text(parts->start), end < 0 ? std::string() : time_text(end),
+                parts->start + offset_ms_at(parts->start)};
 }
 
 Timestamp OutputKeys::end_of(Timestamp start) const {

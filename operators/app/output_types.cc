@@ -7,6 +7,7 @@
 
 #include <weir/operators/internal/output_types.h>
 #include <weir/operators/internal/plan_topics.h>
+#include <weir/operators/internal/window_node.h>
 #include <weir/operators/topology.h>
 
 #include <algorithm>
@@ -24,9 +25,9 @@ OutputType::Windows recorded_windows(const WindowShape& shape) {
   return {.size_ms = has_size ? shape.size_ms : 0};
 }
 
-OutputType::Windows windows_before(const Plan& plan, const PlanNode& sink) {
+OutputType::Windows windows_before(const Plan& plan, const PlanNode& sink, RankedWindows ranked) {
   std::vector<OutputType::Windows> found;
-  for (const WindowShapePtr& shape : output_windows(plan, sink)) {
+  for (const WindowShapePtr& shape : output_windows(plan, sink, ranked)) {
     found.push_back(recorded_windows(*shape));
   }
   const bool agree =
@@ -47,20 +48,39 @@ void add_output_type(const std::string& topic, const OutputType& type, OutputTyp
   }
 }
 
-}  // namespace
-
-OutputTypes output_types(const Plan& plan) {
+OutputTypes types_of_sinks(const Plan& plan, RankedWindows ranked) {
   OutputTypes types;
   for (const PlanNode& node : plan.nodes) {
     if (node.kind == NodeKind::kSink && !node.topics.empty() &&
         !plan.is_repartition_topic(node.topics.front())) {
-      add_output_type(node.topics.front(),
-                      {node.layout.key, node.layout.value,
-                       has_time_windows(node) ? windows_before(plan, node) : OutputType::Windows()},
-                      types);
+      add_output_type(
+          node.topics.front(),
+          {node.layout.key, node.layout.value,
+           has_time_windows(node) ? windows_before(plan, node, ranked) : OutputType::Windows()},
+          types);
     }
   }
   return types;
+}
+
+}  // namespace
+
+OutputType::Windows shown_topic_windows(const Topology& topology, const std::string& topic) {
+  return types_of_sinks(topology.plan(), RankedWindows::kKnown)[topic].windows;
+}
+
+OutputType::Windows shown_store_windows(const Topology& topology, const std::string& store) {
+  for (const PlanNode& node : topology.plan().nodes) {
+    const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
+    if (windows != nullptr && std::ranges::count(node.stores, store) > 0) {
+      return recorded_windows(*windows->options().shape);
+    }
+  }
+  return {};
+}
+
+OutputTypes output_types(const Plan& plan) {
+  return types_of_sinks(plan, RankedWindows::kUnknown);
 }
 
 OutputTypes output_types(const Topology& topology) {

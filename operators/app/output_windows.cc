@@ -31,7 +31,8 @@ std::vector<NodeId> nodes_that_feed(const Plan& plan, const PlanNode& node) {
   return feeders;
 }
 
-std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sink) {
+std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sink,
+                                           RankedWindows ranked) {
   std::vector<WindowShapePtr> found;
   std::set<NodeId> seen;
   for (std::vector<NodeId> pending = sink.parents; !pending.empty();) {
@@ -43,6 +44,10 @@ std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sin
     const PlanNode& node = plan.nodes[id];
     if (const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get())) {
       found.push_back(windows->options().shape);
+      continue;
+    }
+    if (node.ranked_windows != nullptr && ranked == RankedWindows::kKnown) {
+      found.push_back(node.ranked_windows);
       continue;
     }
     const std::vector<NodeId> feeders = nodes_that_feed(plan, node);

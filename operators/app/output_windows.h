@@ -15,7 +15,11 @@ inline bool has_time_windows(const PlanNode& node) {
 // The parents of a node, and the sinks of the topics that it reads.
 std::vector<NodeId> nodes_that_feed(const Plan& plan, const PlanNode& node);
 
+// Whether the results of top_per_window() have the windows that it ranks.
+enum class RankedWindows { kUnknown, kKnown };
+
 // The windows of the nearest aggregation on each path to the sink. Empty if its keys may have others.
-std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sink);
+std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sink,
+                                           RankedWindows ranked = RankedWindows::kUnknown);
 
 }  // namespace weir::internal

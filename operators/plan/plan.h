@@ -16,6 +16,7 @@
 namespace weir::internal {
 
 struct ColumnSummary;
+struct WindowShape;
 
 enum class NodeKind { kSource, kProcessor, kSink, kLanes };
 
@@ -63,6 +64,9 @@ struct PlanNode {
   bool takes_events = false;         // it aggregates or joins each record as a new event
   bool maps_values = false;          // it forwards one record with the same key for each input
   std::string warning;               // logged when the application starts
+
+  // The last step of top_per_window() gives its keys these windows again.
+  std::shared_ptr<const WindowShape> ranked_windows = {};
 
   // Tables.
   bool forwards_changes = false;    // to_stream() or emit_on_change()

@@ -115,4 +115,10 @@ void require_final_windows(const Handle& table, std::string_view name) {
   }
 }
 
+void mark_ranked_windows(const Handle& table) {
+  if (const WindowOptions* windows = final_windows_before(table.plan->plan(), table.node)) {
+    table.plan->plan().nodes.back().ranked_windows = windows->shape;
+  }
+}
+
 }  // namespace weir::internal

@@ -1,3 +1,4 @@
+#include <weir/runtime/thread_annotations.h>
 #include <weir/state/decimal.h>
 #include <weir/state/internal/type_layout.h>
 #include <weir/state/json_shape.h>
@@ -6,12 +7,53 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <numeric>
 #include <vector>
 
 namespace weir::internal {
 namespace {
 
 using EnclosingShapes = std::vector<const JsonShape*>;
+
+// The order of the members of each struct, by their sorted names. It is not in the layout, because
+// that is recorded, and reordering members does not change a type.
+//
+// Threading: shared by all threads.
+// Bounds:    one entry for each struct of the program.
+class MemberOrders {
+ public:
+  static MemberOrders& instance() {
+    static auto* const orders = new MemberOrders();  // threads can outlive static objects
+    return *orders;
+  }
+
+  void add(std::span<const JsonMember> members) {
+    std::vector<std::string> names;
+    std::vector<std::size_t> order = same_order(members.size());
+    std::ranges::sort(order, {}, [members](std::size_t i) { return members[i].position; });
+    for (const JsonMember& member : members) {
+      names.emplace_back(member.name);
+    }
+    const MutexLock lock(mutex_);
+    orders_[std::move(names)] = std::move(order);
+  }
+  std::vector<std::size_t> find(const std::vector<std::string>& names) {
+    const MutexLock lock(mutex_);
+    const auto found = orders_.find(names);
+    return found == orders_.end() ? same_order(names.size()) : found->second;
+  }
+
+ private:
+  static std::vector<std::size_t> same_order(std::size_t size) {
+    std::vector<std::size_t> order(size);
+    std::iota(order.begin(), order.end(), std::size_t{0});
+    return order;
+  }
+
+  Mutex mutex_;
+  std::map<std::vector<std::string>, std::vector<std::size_t>> orders_ WEIR_GUARDED_BY(mutex_);
+};
 
 std::string shape_layout(const JsonShape& shape, EnclosingShapes enclosing);
 
@@ -70,6 +112,9 @@ std::string shape_layout(const JsonShape& shape, EnclosingShapes enclosing) {
       return fmt::format("epoch<1,{}>", shape.tick_denominator / power_of_ten(shape.scale));
     case Kind::kConverted:
       return "any";
+    case Kind::kObject:
+      MemberOrders::instance().add(shape.members);
+      [[fallthrough]];
     default:
       return parts_layout(shape, enclosing);
   }
@@ -82,3 +127,9 @@ std::string json_layout(const JsonShape& shape) {
 }
 
 }  // namespace weir::internal
+
+std::vector<std::size_t> weir::state::declared_order(const TypeLayout& object) {
+  std::vector<std::string> names(object.arguments.size());
+  std::ranges::transform(object.arguments, names.begin(), &TypeLayout::member_name);
+  return weir::internal::MemberOrders::instance().find(names);
+}

@@ -1,3 +1,4 @@
+#include <weir/runtime/endian.h>
 #include <weir/state/internal/type_layout.h>
 
 #include <fmt/format.h>
@@ -58,6 +59,27 @@ TypeLayout take_layout(std::string_view& text, int depth) {
   type.version = text.substr(0, length_of_rest(text));
   text.remove_prefix(type.version.size());
   return type;
+}
+
+std::optional<WindowedLayout> WindowedLayout::of(std::string_view layout) {
+  const bool of_session = layout.starts_with("session_windowed<");
+  if ((!of_session && !layout.starts_with("windowed<")) || !layout.ends_with('>')) {
+    return std::nullopt;
+  }
+  layout.remove_suffix(1);
+  return WindowedLayout{layout.substr(layout.find('<') + 1), of_session};
+}
+
+// The start is last. A session has its end before that.
+std::optional<WindowedLayout::Parts> WindowedLayout::split(std::string_view bytes) const {
+  const std::size_t suffix = (is_session ? 2 : 1) * sizeof(std::int64_t);
+  if (bytes.size() < suffix) {
+    return std::nullopt;
+  }
+  const char* const end = bytes.data() + bytes.size();
+  return Parts{bytes.substr(0, bytes.size() - suffix),
+               load_be<std::int64_t>(end - sizeof(std::int64_t)),
+               is_session ? std::optional(load_be<std::int64_t>(end - suffix)) : std::nullopt};
 }
 
 }  // namespace weir::state

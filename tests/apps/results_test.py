@@ -95,6 +95,39 @@ class PrintedCsv(ResultsCase):
         self.assertIn("requires --read", self.stderr)
 
 
+class Readable(ResultsCase):
+    START = "2026-03-02T00:00:00+01:00"
+    LAST = ('{"share":0.1,"at":"2026-03-02T09:20:00+01:00","exact":"2026-03-02T09:20:00.000000001+01:00",'
+            '"days":["2026-03-02"],"cents":2}')
+
+    def ranks(self, *options: str) -> str:
+        return self.job("ranks", SALES[:2], *options, "--read").decode()
+
+    def test_text_json_and_stores(self) -> None:
+        self.assertEqual(self.ranks("--readable"), f"a\t{self.START}\t1\t{self.LAST}\n")
+        self.assertEqual(self.ranks("--readable", "--print-store", "days"), f"a\t{self.START}\t{self.LAST}\n")
+        self.assertEqual(self.ranks("--readable", "-o", "json"),
+                         f'{{"topic":"out","key":["a","{self.START}"],"value":[1,{self.LAST}],'
+                         '"timestamp":"2026-03-02T23:59:59.999+01:00"}\n')
+
+    def test_csv(self) -> None:
+        self.assertEqual(parse_csv(self.ranks("--readable", "-o", "csv").encode()),
+                         [["key", "window_start", "window_end", "rank", "share", "at", "exact", "days", "cents"],
+                          ["a", self.START, "2026-03-03T00:00:00+01:00", "1", "0.1", "2026-03-02T09:20:00+01:00",
+                           "2026-03-02T09:20:00.000000001+01:00", '["2026-03-02"]', "2"]])
+
+    def test_without_the_option_values_are_as_stored(self) -> None:
+        self.assertEqual(self.ranks(), 'a\t2026-03-01T23:00:00Z\t1\t{"at":1772439600,"cents":2,"days":[20514],'
+                                       '"exact":1772439600000000.001,"share":0.10000000149011612}\n')
+
+    def test_consume(self) -> None:
+        self.load("copies", SALES[:1])
+        sale = '{"at":"2026-03-02T08:10:00Z","cents":1,"shop":"a"}'
+        self.assertEqual(self.weir("consume", "copy", "--readable", "--print-timestamp").decode(),
+                         f"CreateTime:2026-03-02T08:10:00Z\t{sale}\n")
+        self.assertIn(f'"decodedValue":{sale}', self.weir("consume", "copy", "--readable", "-o", "json").decode())
+
+
 class RecordedTypes(ResultsCase):
     def consume(self, *arguments):
         return [line.split("\t") for line in self.weir("consume", "out", *arguments).decode().splitlines()]

@@ -6,7 +6,6 @@
 #include "apps/lib/main/row_fields.h"
 
 #include <weir/state/internal/type_layout.h>
-#include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -29,14 +28,26 @@ bool has_named_members(std::string_view layout) {
   return layout.starts_with("json") && !layout.starts_with("json<map");
 }
 
+// value_json() would round the numbers in JSON. A zero starts a schema id.
+bool is_shown_as_stored(const ResultForm& form, std::string_view layout, ByteView bytes) {
+  return layout.starts_with("json") && !bytes.starts_with('\0') &&
+         !(form.is_readable() && layout.starts_with("json<"));
+}
+
+constexpr std::string_view kRankedLayout = "ranked<";
+
+bool has_rank_column(const ResultForm& form) {
+  return form.is_readable() && form.value_layout().starts_with(kRankedLayout);
+}
+
 }  // namespace
 
-CsvResults::CsvResults(const internal::OutputTypes& types) {
-  if (types.size() > 1) {
+CsvResults::CsvResults(ResultForms forms) : topics_(std::move(forms)) {
+  if (topics_.size() > 1) {
     column_of("topic");
   }
-  for (const auto& [topic, type] : types) {
-    const internal::OutputKeys keys(type);
+  for (const auto& [topic, form] : topics_) {
+    const internal::OutputKeys& keys = form.keys();
     const std::size_t elements = element_count(keys.layout());
     for (std::size_t i = 1; i <= elements; ++i) {
       column_of(fmt::format("key_{}", i));
@@ -48,7 +59,9 @@ CsvResults::CsvResults(const internal::OutputTypes& types) {
       column_of("window_start");
       column_of("window_end");
     }
-    topics_.emplace(topic, TopicForm{keys, type.value_layout});
+    if (has_rank_column(form)) {
+      column_of("rank");
+    }
   }
   fixed_columns_ = columns_.size();
 }
@@ -73,10 +86,8 @@ Status CsvResults::set_cell(const std::string& name, std::string_view text) {
   return {};
 }
 
-Status CsvResults::set_field(const std::string& name, std::string_view layout, ByteView bytes) {
-  // value_json() would round the numbers in JSON. A zero starts a schema id.
-  const bool is_json = layout.starts_with("json") && !bytes.starts_with('\0');
-  const std::string json = is_json ? std::string(bytes) : state::value_json(layout, bytes);
+Status CsvResults::set_field(const std::string& name, std::string_view layout,
+                             std::string_view json) {
   exporting::TextArena arena;
   exporting::JsonSplitter splitter(arena);
   std::vector<ExportMember> parts;
@@ -104,25 +115,41 @@ Status CsvResults::set_field(const std::string& name, std::string_view layout, B
   return {};
 }
 
-Status CsvResults::set_key(const internal::OutputKeys& keys, ByteView bytes) {
-  const std::optional<internal::OutputKeys::Window> window = keys.split(bytes);
-  if (!window.has_value()) {
-    return set_field("key", keys.layout(), bytes);
+Status CsvResults::set_value(const ResultForm& form, const std::string& bytes) {
+  const std::string_view layout = form.value_layout();
+  const std::string json = is_shown_as_stored(form, layout, bytes) ? bytes : form.value_json(bytes);
+  if (!has_rank_column(form) || !json.starts_with('[')) {
+    return set_field("value", layout, json);
   }
-  WEIR_TRY(set_field("key", keys.layout(), window->key));
+  const std::size_t comma = json.find(',');
+  cells_[column_of("rank")] = json.substr(1, comma - 1);
+  return set_field("value", layout.substr(kRankedLayout.size()),
+                   json.substr(comma + 1, json.size() - comma - 2));
+}
+
+Status CsvResults::set_key(const ResultForm& form, ByteView bytes) {
+  const std::optional<internal::OutputKeys::Window> window = form.keys().split(bytes);
+  const std::string& layout = form.keys().layout();
+  const ByteView key = window.has_value() ? window->key : bytes;
+  WEIR_TRY(set_field(
+      "key", layout,
+      is_shown_as_stored(form, layout, key) ? std::string(key) : form.plain_key_json(key)));
+  if (!window.has_value()) {
+    return {};
+  }
   WEIR_TRY(set_cell("window_start", window->start));
   return window->end.empty() ? Status() : set_cell("window_end", window->end);
 }
 
 Status CsvResults::add(const std::string& topic, const FileRun::Output& record) {
-  const TopicForm& form = topics_.at(topic);
+  const ResultForm& form = topics_.at(topic);
   std::ranges::fill(cells_, std::string());
   WEIR_TRY(topics_.size() > 1 ? set_cell("topic", topic) : Status());
   if (record.key.has_value()) {
-    WEIR_TRY(set_key(form.keys, *record.key));
+    WEIR_TRY(set_key(form, *record.key));
   }
   if (record.value.has_value()) {
-    WEIR_TRY(set_field("value", form.value_layout, *record.value));
+    WEIR_TRY(set_value(form, *record.value));
   }
   std::string rank;
   append_unsigned(rank, row_count_++);

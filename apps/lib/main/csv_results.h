@@ -2,9 +2,9 @@
 
 #include "apps/cli/output.h"
 #include "apps/cli/sorted_rows.h"
+#include "apps/lib/main/result_form.h"
 
 #include <weir/main.h>
-#include <weir/operators/internal/output_types.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -21,24 +21,20 @@ namespace weir::main_program {
 class CsvResults {
  public:
   // With several topics, the first column names the topic.
-  explicit CsvResults(const internal::OutputTypes& types);
+  explicit CsvResults(ResultForms forms);
 
-  // Requires: the topic has a type. Errors: kInvalidRecord; those of cli::SortedRows.
+  // Requires: the topic has a form. Errors: kInvalidRecord; those of cli::SortedRows.
   Status add(const std::string& topic, const FileRun::Output& record);
   Status print(cli::Output& out);
 
  private:
-  struct TopicForm {
-    internal::OutputKeys keys;
-    std::string value_layout;
-  };
-
-  Status set_key(const internal::OutputKeys& keys, ByteView bytes);
-  Status set_field(const std::string& name, std::string_view layout, ByteView bytes);
+  Status set_key(const ResultForm& form, ByteView bytes);
+  Status set_value(const ResultForm& form, const std::string& bytes);
+  Status set_field(const std::string& name, std::string_view layout, std::string_view json);
   Status set_cell(const std::string& name, std::string_view text);
   std::size_t column_of(const std::string& name);
 
-  std::map<std::string, TopicForm> topics_;
+  ResultForms topics_;
   std::map<std::string, std::size_t> columns_;
   std::size_t fixed_columns_ = 0;  // those before the values
   std::string header_;

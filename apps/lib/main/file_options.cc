@@ -40,7 +40,8 @@ void check_printing_options(const CLI::App& app, const FileOptions& options) {
   if (options.prints_csv && app.count("--compare") > 0) {
     throw CLI::ExcludesError("--compare", "--output-format csv");
   }
-  for (const char* const name : {"--allow-loss", "--from-time", "--to-time", "--print-store"}) {
+  for (const char* const name :
+       {"--allow-loss", "--from-time", "--to-time", "--print-store", "--readable"}) {
     if (!prints && app.count(name) > 0) {
       throw CLI::RequiresError(name, "--read or --replay");
     }
@@ -85,6 +86,8 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                  "Exit with 0 although --read or --replay lost records or timers for this reason; "
                  "repeatable")
       ->check(CLI::IsMember({"late", "null_key", "future_timestamp", "timers", "dead_letter"}));
+  app.add_flag("--readable", options.prints_readably,
+               "Print times as ISO 8601 in the windows' zone, and members in their struct's order");
   app.get_option("--output-format")
       ->description(
           "Output format; json prints one object per line, and csv requires --read or --replay")

@@ -18,6 +18,7 @@ struct FileOptions {
   double speed = 0;  // of --load, relative to the event times; 0: at once
   bool keeps_order = false;
   bool prints_csv = false;
+  bool prints_readably = false;
 };
 
 // Call it between cli::add_application_options() and add_replay_options(). `options` outlives `app`.

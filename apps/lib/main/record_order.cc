@@ -3,7 +3,7 @@
 #include "apps/lib/input/object_splitter.h"
 #include "apps/lib/main/row_fields.h"
 
-#include <weir/runtime/endian.h>
+#include <weir/state/internal/type_layout.h>
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
 
@@ -95,34 +95,21 @@ std::vector<std::string> element_texts(std::string_view json) {
   return texts;
 }
 
-std::string output_json(std::string_view layout, const std::optional<std::string>& bytes) {
-  if (!bytes.has_value()) {
-    return "null";
-  }
-  const ByteView all = *bytes;
-  const std::string_view name = layout.substr(0, layout.find('<'));
-  const bool is_session = name == Serde<SessionWindowed<std::string>>::kName;
-  const std::size_t suffix = (is_session ? 2 : 1) * sizeof(Timestamp);
-  if ((!is_session && name != Serde<Windowed<std::string>>::kName) || all.size() < suffix) {
-    return state::value_json(layout, all);
-  }
-  const auto time_at = [&](std::size_t from_end) {
-    return state::value_json("timestamp<1,1000>",
-                             all.substr(all.size() - from_end, sizeof(Timestamp)));
-  };
-  // The start is last. A session has its end before that.
-  return fmt::format(
-      "[{},{}{}]",
-      state::value_json(layout.substr(name.size() + 1), all.substr(0, all.size() - suffix)),
-      time_at(sizeof(Timestamp)), is_session ? "," + time_at(suffix) : "");
-}
-
 std::string result_rank(const internal::UserTopic& topic, const RecordView& record) {
   std::string rank;
   if (!topic.is_table) {
     append_signed_rank(rank, record.timestamp);
   }
-  append_key_rank(rank, output_json(topic.key_layout, record.key.to_owned()));
+  const auto layout = state::WindowedLayout::of(topic.key_layout);
+  if (const auto window = layout ? layout->split(record.key.view_or_empty()) : std::nullopt) {
+    append_key_rank(rank, state::value_json(layout->key, window->key));
+    append_signed_rank(rank, window->start);
+    append_signed_rank(rank, window->end.value_or(0));
+  } else {
+    append_key_rank(rank, record.key.is_null()
+                              ? "null"
+                              : state::value_json(topic.key_layout, record.key.view()));
+  }
   return rank;
 }
 

@@ -14,12 +14,9 @@
 #include <utility>
 #include <vector>
 
-// The order and the form in which the results of a run on files are shown.
+// The order in which the results of a run on files are shown.
 
 namespace weir::main_program {
-
-// A serialized key or value as JSON. A windowed key is an array of the key and its times.
-std::string output_json(std::string_view layout, const std::optional<std::string>& bytes);
 
 // The elements of a JSON array of strings, or a single string, without their quotation marks. Empty
 // for other JSON, and if a string has an escape sequence.

@@ -109,7 +109,7 @@ Result<int> run_replay_command(const std::string& program, const Topology& topol
     WEIR_TRY_ASSIGN(ReplayComparison comparison,
                     compare_with_live(*replay, log.backend(), live, notices));
     end_work();
-    return printer.print(comparison);
+    return printer.print(comparison, topology);
   }
   WEIR_TRY(replay->open(log.backend(), notices));
   WEIR_TRY_ASSIGN(OrderedRun run, replay->show_selection(notices));

@@ -32,17 +32,17 @@ std::string columns_of(const std::string& json) {
   return fmt::format("{}", fmt::join(columns, "\t"));
 }
 
-Status print_results(OrderedRun& run, cli::Format format) {
+Status print_results(OrderedRun& run, const ResultForms& forms, cli::Format format) {
   cli::Output out;
   for (auto& entry : run.outputs) {
     const std::string& name = entry.first;
-    const internal::UserTopic& topic = entry.second.topic();
+    const ResultForm& form = forms.at(name);
     WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
-      const std::string key = output_json(topic.key_layout, record.key);
-      const std::string value = output_json(topic.value_layout, record.value);
+      const std::string key = form.key_json(record.key);
+      const std::string value = form.value_json(record.value);
       if (format == cli::Format::kJson) {
         out.line(fmt::format(R"({{"topic":{},"key":{},"value":{},"timestamp":{}}})",
-                             json_string(name), key, value, record.timestamp));
+                             json_string(name), key, value, form.timestamp_json(record.timestamp)));
       } else {
         out.line((run.outputs.size() > 1 ? name + "\t" : "") + columns_of(key) + "\t" +
                  columns_of(value));
@@ -53,13 +53,8 @@ Status print_results(OrderedRun& run, cli::Format format) {
   return {};
 }
 
-Status print_csv_results(OrderedRun& run, internal::OutputTypes types) {
-  std::erase_if(types, [&run](const auto& type) { return !run.outputs.contains(type.first); });
-  for (const auto& [name, output] : run.outputs) {  // dead letters, chosen topics and stores
-    types.try_emplace(name,
-                      internal::OutputType{output.topic().key_layout, output.topic().value_layout});
-  }
-  CsvResults table(types);
+Status print_csv_results(OrderedRun& run, const ResultForms& forms) {
+  CsvResults table(forms);
   for (auto& entry : run.outputs) {
     Status added;
     WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
@@ -74,24 +69,27 @@ Status print_csv_results(OrderedRun& run, internal::OutputTypes types) {
 
 // The kind, the topic if there are several, the key, the time in a stream, and both values.
 std::string difference_line(const std::string& name, const internal::UserTopic& topic,
-                            const Difference& difference, cli::Format format, bool names_topic) {
+                            const ResultForm& form, const Difference& difference,
+                            cli::Format format, bool names_topic) {
   const FileRun::Output record =
       difference.replayed.value_or(difference.stored.value_or(FileRun::Output()));
   const char* const one_sided = difference.stored.has_value() ? "missing" : "added";
   const char* const kind =
       difference.stored.has_value() && difference.replayed.has_value() ? "changed" : one_sided;
-  const std::string key = output_json(topic.key_layout, record.key);
+  const std::string key = form.key_json(record.key);
   const auto value_of = [&](const std::optional<FileRun::Output>& side, const char* absent) {
-    return side.has_value() ? output_json(topic.value_layout, side->value) : absent;
+    return side.has_value() ? form.value_json(side->value) : absent;
   };
   if (format == cli::Format::kJson) {
     return fmt::format(
         R"({{"difference":"{}","topic":{},"key":{},"stored":{},"replayed":{},"timestamp":{}}})",
         kind, json_string(name), key, value_of(difference.stored, "null"),
-        value_of(difference.replayed, "null"), record.timestamp);
+        value_of(difference.replayed, "null"), form.timestamp_json(record.timestamp));
   }
+  const std::string time = form.is_readable() ? form.keys().time_text(record.timestamp)
+                                              : event_time_text(record.timestamp);
   return fmt::format("{}\t{}{}\t{}{}\t{}", kind, names_topic ? name + "\t" : "", columns_of(key),
-                     topic.is_table ? "" : event_time_text(record.timestamp) + "\t",
+                     topic.is_table ? "" : time + "\t",
                      cli::escaped(value_of(difference.stored, "-")),
                      cli::escaped(value_of(difference.replayed, "-")));
 }
@@ -168,12 +166,30 @@ Result<bool> ResultPrinter::report_losses(RunLosses& losses, bool accepts_all) c
   return has_loss;
 }
 
+// Without --readable, only CSV shows the zone and the end of a window, and only of a topic.
+ResultForm ResultPrinter::form_of(const std::string& name, const internal::UserTopic& output,
+                                  const Topology& topology, const Selection& selection) const {
+  internal::OutputType type{output.key_layout, output.value_layout};
+  if (files_.prints_csv &&
+      selection.store.empty()) {  // dead letters and chosen topics have no entry
+    type = internal::output_types(topology).try_emplace(name, type).first->second;
+  }
+  if (!files_.prints_readably) {
+    return {type, ResultForm::Style::kStored};
+  }
+  type.windows = selection.store.empty() ? internal::shown_topic_windows(topology, name)
+                                         : internal::shown_store_windows(topology, name);
+  return {type, ResultForm::Style::kReadable};
+}
+
 Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) const {
   begin_printing();
-  WEIR_TRY(files_.prints_csv ? print_csv_results(run, run.selection.store.empty()
-                                                          ? internal::output_types(topology)
-                                                          : internal::OutputTypes())
-                             : print_results(run, common_.format));
+  ResultForms forms;
+  for (const auto& [name, output] : run.outputs) {
+    forms.emplace(name, form_of(name, output.topic(), topology, run.selection));
+  }
+  WEIR_TRY(files_.prints_csv ? print_csv_results(run, forms)
+                             : print_results(run, forms, common_.format));
   if (const std::string range = range_text(run.selection.times);
       !range.empty() &&
       std::ranges::none_of(std::views::values(run.outputs), &OrderedOutput::has_visited)) {
@@ -183,14 +199,18 @@ Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) cons
   return has_loss ? cli::kRuntimeFailure : cli::kOk;
 }
 
-Result<int> ResultPrinter::print(ReplayComparison& comparison) const {
+Result<int> ResultPrinter::print(ReplayComparison& comparison, const Topology& topology) const {
   begin_printing();
+  ResultForms forms;
+  for (const auto& [name, output] : comparison.outputs) {
+    forms.emplace(name, form_of(name, output.records.topic(), topology, {}));
+  }
   cli::Output out;
   WEIR_TRY_ASSIGN(
       const ComparisonCounts counts,
       comparison.drain([&](const std::string& name, const Difference& difference) {
-        out.line(difference_line(name, comparison.outputs.at(name).records.topic(), difference,
-                                 common_.format, comparison.outputs.size() > 1));
+        out.line(difference_line(name, comparison.outputs.at(name).records.topic(), forms.at(name),
+                                 difference, common_.format, comparison.outputs.size() > 1));
       }));
   out.flush();
   WEIR_TRY(report_losses(comparison.losses, true).status());

@@ -3,6 +3,7 @@
 #include "apps/lib/main/file_options.h"
 #include "apps/lib/main/ordered_run.h"
 #include "apps/lib/main/replay_comparison.h"
+#include "apps/lib/main/result_form.h"
 
 #include <string>
 #include <string_view>
@@ -20,9 +21,11 @@ class ResultPrinter {
 
   // Both return the exit code.
   Result<int> print(OrderedRun& run, const Topology& topology) const;
-  Result<int> print(ReplayComparison& comparison) const;
+  Result<int> print(ReplayComparison& comparison, const Topology& topology) const;
 
  private:
+  ResultForm form_of(const std::string& name, const internal::UserTopic& output,
+                     const Topology& topology, const Selection& selection) const;
   // Returns whether something was lost that the user has not accepted.
   Result<bool> report_losses(RunLosses& losses, bool accepts_all) const;
   std::string_view remedy_for_loss(const std::string& reason) const;

@@ -4,6 +4,7 @@
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/json_text.h>
+#include <weir/state/internal/type_layout.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
@@ -15,22 +16,6 @@ namespace weir::report {
 namespace {
 
 constexpr std::size_t kUnregisteredIdsMax = 100;
-
-struct WindowedLayout {
-  std::string_view key;
-  std::size_t times = 1;  // the start, which the end precedes in a session window
-};
-
-std::optional<WindowedLayout> windowed_layout(std::string_view format) {
-  const std::size_t open = format.find('<');
-  const std::string_view name = format.substr(0, open);
-  if (open == std::string_view::npos || !format.ends_with('>') ||
-      (name != "windowed" && name != "session_windowed")) {
-    return std::nullopt;
-  }
-  return WindowedLayout{format.substr(open + 1, format.size() - open - 2),
-                        name == "windowed" ? 1U : 2U};
-}
 
 bool is_binary_field(ByteView bytes) {
   return bytes.find('\0') != ByteView::npos || !is_utf8(bytes);
@@ -60,24 +45,18 @@ Field fallback_field(ByteView bytes, std::string error) {
   return field;
 }
 
-Field field_by_layout(std::string_view layout, ByteView bytes);
-
-Field windowed_field(const WindowedLayout& layout, ByteView bytes) {
-  const std::size_t suffix = layout.times * sizeof(Timestamp);
-  if (bytes.size() < suffix) {
+template <class Decode>
+Field windowed_field(const internal::OutputKeys& keys, ByteView bytes, const Decode& decode_key) {
+  const std::optional<internal::OutputKeys::Window> window = keys.split(bytes);
+  if (!window) {
     return fallback_field(bytes, "the bytes are too short for a windowed key");
   }
-  const auto time_at = [bytes](std::size_t before_end) {
-    return state::value_text("timestamp<1,1000>",
-                             bytes.substr(bytes.size() - before_end, sizeof(Timestamp)));
-  };
-  Field field = field_by_layout(layout.key, bytes.substr(0, bytes.size() - suffix));
+  Field field = decode_key(window->key);
   if (!field.error.empty()) {
     return fallback_field(bytes, "the key of the window: " + field.error);
   }
-  field.format = layout.times == 1 ? "windowed" : "session_windowed";
-  field.text += "@" + time_at(sizeof(Timestamp));
-  field.text += layout.times == 1 ? "" : "/" + time_at(suffix);
+  field.format = keys.has_sessions() ? "session_windowed" : "windowed";
+  field.text += "@" + window->start + (window->end.empty() ? "" : "/" + window->end);
   return field;
 }
 
@@ -94,8 +73,10 @@ Field field_by_layout(std::string_view layout, ByteView bytes) {
     return is_json_field(bytes) ? Field{.format = name, .text = std::string(bytes)}
                                 : fallback_field(bytes, "the bytes are not JSON");
   }
-  if (const std::optional<WindowedLayout> windowed = windowed_layout(layout)) {
-    return windowed_field(*windowed, bytes);
+  if (state::WindowedLayout::of(layout)) {
+    const internal::OutputKeys keys(internal::OutputType{std::string(layout)});
+    return windowed_field(keys, bytes,
+                          [&](ByteView key) { return field_by_layout(keys.layout(), key); });
   }
   std::string text = state::value_text(layout, bytes);
   // value_text() answers in hex for bytes that it cannot decode, which can look like a number.
@@ -127,7 +108,7 @@ bool is_number_format(std::string_view format) {
 }
 
 Status check_field_format(std::string_view format) {
-  const std::optional<WindowedLayout> windowed = windowed_layout(format);
+  const auto windowed = state::WindowedLayout::of(format);
   const std::string_view name = windowed ? windowed->key : format;
   const bool is_simple = name == "text" || name == "string" || name == "json" || name == "hex" ||
                          is_number_format(name);
@@ -227,17 +208,8 @@ Field FieldDecoder::decode_whole(ByteView bytes, HeadersView headers) {
   if (!windowed_keys_) {
     return decode_unwindowed(bytes, headers);
   }
-  const std::optional<internal::OutputKeys::Window> window = windowed_keys_->split(bytes);
-  if (!window) {
-    return fallback_field(bytes, "the bytes are too short for a windowed key");
-  }
-  Field field = decode_unwindowed(window->key, headers);
-  if (!field.error.empty()) {
-    return fallback_field(bytes, "the key of the window: " + field.error);
-  }
-  field.format = windowed_keys_->has_sessions() ? "session_windowed" : "windowed";
-  field.text += "@" + window->start + (window->end.empty() ? "" : "/" + window->end);
-  return field;
+  return windowed_field(*windowed_keys_, bytes,
+                        [&](ByteView key) { return decode_unwindowed(key, headers); });
 }
 
 Field FieldDecoder::decode_unwindowed(ByteView bytes, HeadersView headers) {

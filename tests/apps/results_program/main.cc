@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <vector>
 
 namespace results_program {
 
@@ -24,7 +25,34 @@ struct Total {
 };
 WEIR_JSON(Total, cents, key)
 
+struct Last {
+  float share = 0;
+  std::chrono::sys_seconds at;
+  std::optional<weir::Epoch<std::micro>> exact;
+  std::vector<std::chrono::sys_days> days;
+  std::int64_t cents = 0;
+};
+WEIR_JSON(Last, share, at, exact, days, cents)
+
 namespace {
+
+void add_ranks(const weir::Stream<Text, Sale>& sales) {
+  sales.group_by(&Sale::shop)
+      .windowed_by(
+          weir::TimeWindows::calendar(weir::CalendarUnit::kDay, "Europe/Berlin", weir::kNoGrace))
+      .emit(weir::Emit::kOnClose, weir::ResultTime::kWindowEnd)
+      .aggregate(
+          weir::WindowStore<Text, Last>{"days"}, [] { return Last(); },
+          [](const Sale& sale, const Last& /*last*/) {
+            return Last{0.1F,
+                        sale.at,
+                        sale.at + std::chrono::nanoseconds(1),
+                        {std::chrono::floor<std::chrono::days>(sale.at)},
+                        sale.cents};
+          })
+      .top_per_window("best", weir::Top::highest(1), &Last::cents)
+      .to(weir::Topic<weir::Windowed<Text>, weir::Ranked<Last>>{"out"});
+}
 
 void add_days(const weir::Stream<Text, Sale>& sales, const Text& zone) {
   sales.group_by(&Sale::shop)
@@ -95,6 +123,8 @@ int main(int argc, char** argv) {
     jobs::add_hours(sales);
   } else if (job == "busiest") {
     jobs::add_busiest(sales);
+  } else if (job == "ranks") {
+    jobs::add_ranks(sales);
   } else if (job == "visits") {
     jobs::add_visits(sales);
   } else if (job == "copies") {

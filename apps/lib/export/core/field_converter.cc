@@ -6,6 +6,7 @@
 #include <weir/runtime/endian.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
+#include <weir/state/internal/type_layout.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
@@ -145,22 +146,20 @@ Status FieldConverter::append_by_layout(ByteView bytes) {
 
 // The layouts of Serde<Windowed<std::string>> and Serde<SessionWindowed<std::string>>.
 Status FieldConverter::append_window(ByteView bytes) {
-  const std::size_t times = kind_ == Kind::kSession ? 2 : 1;
-  if (bytes.size() < times * sizeof(Timestamp)) {
+  const auto window = state::WindowedLayout{"string", kind_ == Kind::kSession}.split(bytes);
+  if (!window) {
     return unreadable(fmt::format("it has {} bytes", bytes.size()));
   }
   json_ += R"({"key":)";
-  WEIR_TRY(append_string(bytes.substr(0, bytes.size() - (times * sizeof(Timestamp)))));
-  for (std::size_t i = 1; i <= times; ++i) {
-    const auto time = load_be<Timestamp>(bytes.data() + bytes.size() - (i * sizeof(Timestamp)));
-    if (time < 0) {
-      return unreadable("the window is before 1970");
-    }
-    json_ += i == 1 ? R"(,"start":")" : R"(,"end":")";
-    append_iso_time(time, json_);
-    json_ += '"';
+  WEIR_TRY(append_string(window->key));
+  if (window->start < 0 || window->end.value_or(0) < 0) {
+    return unreadable("the window is before 1970");
   }
-  json_ += '}';
+  append_iso_time(window->start, json_ += R"(,"start":")");
+  if (window->end) {
+    append_iso_time(*window->end, json_ += R"(","end":")");
+  }
+  json_ += R"("})";
   return {};
 }
 

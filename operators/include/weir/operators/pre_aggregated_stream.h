@@ -141,26 +141,29 @@ auto Table<K, V>::top_per_window(std::string_view name, const Top& ranks, F scor
   static_assert(internal::Projection<F, Value>, "the score is a function of the table's values");
   using Entry = std::pair<decltype(K::key), Value>;
   internal::require_final_windows(handle_, name);
-  return to_stream()
-      .map([](const K& key, const V& value) {
-        std::optional<Entry> entry;
-        if (!internal::is_null_key(&value)) {
-          entry.emplace(key.key, internal::plain_of(value));
-        }
-        return std::pair(entry.has_value() ? std::optional(key.start) : std::nullopt,
-                         std::move(entry));
-      })
-      .group_by_key()
-      .pre_aggregate()
-      .windowed_by(TimeWindows::tumbling(std::chrono::milliseconds(1), kNoGrace))
-      .top(name, ranks,
-           [score = std::move(score)](const Entry& entry) mutable -> decltype(auto) {
-             return internal::project(score, entry.second);
-           })
-      .map([](const Windowed<Timestamp>& window, const Ranked<Entry>& ranked) {
-        return std::pair(K{ranked.value.first, window.key, window.end},
-                         Ranked<Value>{ranked.rank, ranked.value.second});
-      });
+  auto ranked_rows =
+      to_stream()
+          .map([](const K& key, const V& value) {
+            std::optional<Entry> entry;
+            if (!internal::is_null_key(&value)) {
+              entry.emplace(key.key, internal::plain_of(value));
+            }
+            return std::pair(entry.has_value() ? std::optional(key.start) : std::nullopt,
+                             std::move(entry));
+          })
+          .group_by_key()
+          .pre_aggregate()
+          .windowed_by(TimeWindows::tumbling(std::chrono::milliseconds(1), kNoGrace))
+          .top(name, ranks,
+               [score = std::move(score)](const Entry& entry) mutable -> decltype(auto) {
+                 return internal::project(score, entry.second);
+               })
+          .map([](const Windowed<Timestamp>& window, const Ranked<Entry>& ranked) {
+            return std::pair(K{ranked.value.first, window.key, window.end},
+                             Ranked<Value>{ranked.rank, ranked.value.second});
+          });
+  internal::mark_ranked_windows(handle_);
+  return ranked_rows;
 }
 
 }  // namespace weir

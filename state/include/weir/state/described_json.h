@@ -196,6 +196,10 @@ constexpr auto json_members(List<Described...> /*members*/) {
   static_assert(sizeof...(Described) <= kJsonMembersMax, "JsonSerde supports at most 256 members");
   std::array<JsonMember, sizeof...(Described)> members{
       json_member<T, Described::pointer>(Described::name)...};
+  std::uint8_t position = 0;
+  for (JsonMember& member : members) {
+    member.position = position++;
+  }
   std::ranges::sort(members, {}, &JsonMember::name);
   return members;
 }

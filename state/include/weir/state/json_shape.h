@@ -35,6 +35,7 @@ struct JsonMember {
   JsonShapeOf shape = nullptr;
   void* (*locate)(void* object) = nullptr;
   bool has_fixed_offset = false;  // not so in a virtual base
+  std::uint8_t position = 0;      // in the description of its struct
 };
 
 class JsonReadLabel;

@@ -41,6 +41,10 @@ using OutputTypes = std::map<std::string, OutputType>;
 // The windows are those of the nearest aggregation upstream.
 OutputTypes output_types(const Plan& plan);
 OutputTypes output_types(const Topology& topology);
+// The windows of an output topic for display. Unlike the recorded ones, on which the form of an
+// export depends, they are also known after top_per_window().
+OutputType::Windows shown_topic_windows(const Topology& topology, const std::string& topic);
+OutputType::Windows shown_store_windows(const Topology& topology, const std::string& store);
 // Those of all recorded plans that can be decoded. Errors: the log's.
 Result<OutputTypes> read_output_types(Backend& log);
 
@@ -68,11 +72,12 @@ class OutputKeys {
   const std::string& layout() const { return layout_; }
   // nullopt if the keys have no windows, or if the bytes are too short.
   std::optional<Window> split(ByteView bytes) const;
+  // Any time in the form of a window's start.
+  std::string time_text(Timestamp time) const;
 
  private:
   Timestamp end_of(Timestamp start) const;
   std::int64_t offset_ms_at(Timestamp time) const;
-  std::string time_text(Timestamp time) const;
 
   std::string layout_;
   std::size_t times_ = 0;  // at the end of each key

@@ -198,6 +198,8 @@ Handle plan_top(const GroupInput& input, const StoreDeclaration& records, const 
 GroupInput plan_top_filter(GroupInput input, std::string_view name, FactoryPtr factory);
 // Reports a mistake unless top_per_window() can follow the table.
 void require_final_windows(const Handle& table, std::string_view name);
+// Records that the keys of the node that was added last have the windows of `table`.
+void mark_ranked_windows(const Handle& table);
 
 template <class K, class V>
 Handle add_top(const GroupInput& input, std::string_view name, const Ranking<PlainOf<V>>& ranking) {

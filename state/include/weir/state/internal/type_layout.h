@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,5 +26,27 @@ std::string escape_member_name(std::string_view name);
 
 // Removes one layout from the front of `text`.
 TypeLayout take_layout(std::string_view& text, int depth = 0);
+
+// A layout has the members of an "object<...>" in the order of their names. This returns their
+// indexes in the order of the struct, if the process has made a layout of one with these names.
+// Of several such structs, it takes the last. Threading: safe.
+std::vector<std::size_t> declared_order(const TypeLayout& object);
+
+// The layout of a Windowed or SessionWindowed key. It refers to the text.
+struct WindowedLayout {
+  struct Parts {
+    std::string_view key;
+    std::int64_t start = 0;
+    std::optional<std::int64_t> end = {};  // of a session
+  };
+
+  // nullopt for other types.
+  static std::optional<WindowedLayout> of(std::string_view layout);
+  // nullopt if the bytes are too short.
+  std::optional<Parts> split(std::string_view bytes) const;
+
+  std::string_view key;
+  bool is_session = false;
+};
 
 }  // namespace weir::state

@@ -1,0 +1,46 @@
+#include "apps/lib/main/result_form.h"
+
+#include <weir/runtime/json_text.h>
+#include <weir/state/serde_text.h>
+
+#include <fmt/format.h>
+
+namespace weir::main_program {
+
+ResultForm::ResultForm(const internal::OutputType& type, Style style)
+    : keys_(type), value_layout_(type.value_layout) {
+  if (style == Style::kReadable) {
+    readable_keys_.emplace(keys_.layout(), keys_);
+    readable_values_.emplace(value_layout_, keys_);
+  }
+}
+
+std::string ResultForm::key_json(const std::optional<std::string>& bytes) const {
+  if (!bytes.has_value()) {
+    return "null";
+  }
+  const std::optional<internal::OutputKeys::Window> window = keys_.split(*bytes);
+  if (!window.has_value()) {
+    return keys_.has_windows() ? state::value_json("bytes", *bytes) : plain_key_json(*bytes);
+  }
+  const std::string key = plain_key_json(window->key);
+  return keys_.has_sessions() ? fmt::format(R"([{},"{}","{}"])", key, window->start, window->end)
+                              : fmt::format(R"([{},"{}"])", key, window->start);
+}
+
+std::string ResultForm::plain_key_json(ByteView bytes) const {
+  return readable_keys_ ? readable_keys_->of(bytes) : state::value_json(keys_.layout(), bytes);
+}
+
+std::string ResultForm::value_json(const std::optional<std::string>& bytes) const {
+  if (!bytes.has_value()) {
+    return "null";
+  }
+  return readable_values_ ? readable_values_->of(*bytes) : state::value_json(value_layout_, *bytes);
+}
+
+std::string ResultForm::timestamp_json(Timestamp time) const {
+  return is_readable() ? json_string(keys_.time_text(time)) : std::to_string(time);
+}
+
+}  // namespace weir::main_program

@@ -1,0 +1,41 @@
+#pragma once
+
+#include "apps/cli/readable_json.h"
+
+#include <weir/operators/internal/output_types.h>
+
+#include <map>
+#include <optional>
+#include <string>
+
+namespace weir::main_program {
+
+// How the records of one output are shown. Immutable.
+class ResultForm {
+ public:
+  enum class Style { kStored, kReadable };
+
+  ResultForm(const internal::OutputType& type, Style style);
+
+  const internal::OutputKeys& keys() const { return keys_; }
+  const std::string& value_layout() const { return value_layout_; }
+  bool is_readable() const { return readable_keys_.has_value(); }
+
+  // A windowed key is an array of the key and its times.
+  std::string key_json(const std::optional<std::string>& bytes) const;
+  // Of a key without its window.
+  std::string plain_key_json(ByteView bytes) const;
+  std::string value_json(const std::optional<std::string>& bytes) const;
+  std::string timestamp_json(Timestamp time) const;
+
+ private:
+  internal::OutputKeys keys_;
+  std::string value_layout_;
+  std::optional<cli::ReadableJson> readable_keys_;
+  std::optional<cli::ReadableJson> readable_values_;
+};
+
+// By topic or store.
+using ResultForms = std::map<std::string, ResultForm>;
+
+}  // namespace weir::main_program
