@@ -15,6 +15,9 @@ extern weir::KvStore<int, long> sums;
 extern weir::WindowStore<int, long> window_sums;
 extern weir::TimeWindows windows;
 extern weir::JoinWindows bounds;
+struct Trade { long size; };
+struct Bar { long volume; double mean; };
+extern weir::Columns<Trade, Bar> columns;
 long zero();
 long swapped(long sum, const Text& text);
 """
@@ -31,6 +34,10 @@ MISTAKES = [
     ("s.group_by_key().windowed_by(windows).aggregate(window_sums, zero, swapped)", "the aggregate last"),
     ("s.group_by_key().cogroup(swapped).aggregate(sums, zero)", "the aggregate last"),
     ("s.group_by_key().reduce([](const Text&, const Text&) { return 1; })", "a reducer takes (const V&, const V&)"),
+    ("columns.sum(&Trade::size, &Bar::volume)", "the member of the result comes first"),
+    ("columns.mean([](const Trade& v) { return v.size; }, &Bar::mean)", "the member of the result comes first"),
+    ("columns.quantile(&Bar::mean, 0.5, &Trade::size)", "quantile(&Row::member, f, fraction"),
+    ("columns.count(&Trade::size)", "the member of the result comes first"),
     ("s.left_join(s, bounds, [](const Text& a, const Text&) { return a; })", "(const L&, const R*) in a left join"),
     ("s.join(t, [](const Text&, const Text&) {})", "returns the joined value"),
     ("s.process([] { return 1; })", "returns a std::unique_ptr to a Processor"),
