@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/timed_source.h>
+#include <weir/operators/skip.h>
 
 #include <concepts>
 #include <functional>
@@ -24,7 +25,7 @@ concept LineParser =
 template <LineParser Parse>
 using ParsedLine = typename ParseResult<Parse>::value_type;
 
-// Quotes the start of the line. `cause` is null if the parser gave none.
+// Quotes the start of the line. `cause` is null if the parser gave none; kSkip is passed on.
 Error rejected_line(std::string_view line, const Error* cause);
 
 // Whichever way the parser fails, the line is an invalid value.
@@ -109,6 +110,9 @@ class ParsedSourceReader final : public SourceEntry {
     }
   }
   void forward(const K* key, const Result<V>& value, Flow& flow) {
+    if (!value.ok() && is_skipped_line(value.error())) {
+      return;
+    }
     if (site_.read(flow, "value", [&] { return value.status(); })) {
       emitter_.forward(key, *value, flow);
     }
