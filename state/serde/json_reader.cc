@@ -137,6 +137,10 @@ class ShapedJsonReader {
       shape.store(value, large);
       return true;
     }
+    if (std::string_view text; shape.is_character && is_ok(element.get(text)) && text.size() == 1) {
+      shape.store(value, static_cast<unsigned char>(text.front()));
+      return true;
+    }
     return mismatch(element, fmt::format("an integer from {} to {}", smallest_json_integer(shape),
                                          largest_json_integer(shape)));
   }

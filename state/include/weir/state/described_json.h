@@ -130,6 +130,7 @@ constexpr JsonShape json_number_shape(JsonShape::Kind kind) {
       std::conditional_t<std::is_floating_point_v<Number>, double,
                          std::conditional_t<std::is_signed_v<Number>, std::int64_t, std::uint64_t>>;
   JsonShape shape{.kind = kind, .size = sizeof(Number), .is_signed = std::is_signed_v<Number>};
+  shape.is_character = std::is_same_v<T, char>;
   shape.load = [](const void* value) {
     return std::bit_cast<std::uint64_t>(
         static_cast<Wide>(json_number_of(*static_cast<const T*>(value))));

@@ -82,6 +82,7 @@ struct JsonShape {
   // double.
   std::size_t size = 0;
   bool is_signed = false;
+  bool is_character = false;  // it also reads a string of one ASCII character
   std::uint64_t (*load)(const void* value) = nullptr;
   void (*store)(void* value, std::uint64_t bits) = nullptr;
   // kTime and durations: the seconds per tick, as a fraction.
