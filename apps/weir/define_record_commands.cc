@@ -58,6 +58,12 @@ void add_field_options(CLI::App& command, ProduceOptions& options) {
                             "Write each key as a number of this type (default: its text)"),
          {"string", "short", "integer", "long", "float", "double"});
   add_format_options(command, options.format);
+  const auto name_columns = [&options](const std::string& list) {
+    options.format.columns = column_names(list);
+  };
+  command.add_option_function<std::string>("--columns", name_columns, kColumnsHelp)
+      ->type_name("NAME,...");
+  command.add_option("--records", options.format.records, kRecordsHelp)->type_name("POINTER");
 }
 
 void define_produce(CommandLine& line) {

@@ -31,7 +31,8 @@ bool has_time_options(const FileFormat& format) {
 }
 
 bool has_csv_options(const FileFormat& format) {
-  return !format.delimiter.empty() || !format.decimal_mark.empty();
+  return !format.delimiter.empty() || !format.decimal_mark.empty() || !format.quote.empty() ||
+         !format.columns.empty() || !format.round.empty();
 }
 
 bool has_csv_name(const ProduceOptions& options, const std::string& path) {
@@ -44,6 +45,7 @@ bool has_csv_name(const ProduceOptions& options, const std::string& path) {
 bool is_csv_input(const ProduceOptions& options, const std::string& path) {
   const FileFormat& format = options.format;
   return options.input_format == "csv" ||
+         (options.input_format.empty() && !format.columns.empty()) ||
          (has_csv_name(options, path) &&
           (has_named_fields(options) || has_csv_options(format) || has_time_options(format) ||
            (!format.encoding.empty() && format.encoding != kBinaryEncoding) ||
@@ -91,7 +93,17 @@ Status LineParser::check_field_options() const {
   }
   if (!reads_csv_ && has_csv_options(options_.format)) {
     return Error(Errc::kInvalidArgument,
-                 "--delimiter and --decimal-mark apply to CSV; add --input-format csv");
+                 "--columns, --quote, --round, --delimiter and --decimal-mark apply to CSV; add "
+                 "--input-format csv");
+  }
+  if (!options_.format.round.empty() && !options_.schemas.is_used()) {
+    return Error(Errc::kInvalidArgument,
+                 "--round applies to the decimals of a schema; add --value-schema");
+  }
+  if (!options_.format.records.empty() &&
+      (reads_csv_ || (!reads_json_ && (parses_key_ || reads_partitions())))) {
+    return Error(Errc::kInvalidArgument,
+                 "--records applies to JSON; omit it for CSV and for lines with separators");
   }
   if (!reads_csv_ && !options_.timestamp_field && has_time_options(options_.format)) {
     return Error(Errc::kInvalidArgument,
@@ -105,15 +117,30 @@ Status LineParser::check_field_options() const {
   return check_format(options_.format);
 }
 
-bool LineParser::reads_json_lines() const {
-  const bool has_json_values = has_named_fields(options_) || !options_.schemas.value.schema.empty();
-  return reads_json_ || (has_json_values && !parses_key_ && !reads_partitions());
+LineInput::Options LineParser::line_options(std::size_t record_bytes_max) const {
+  using Content = LineInput::Content;
+  if (reads_json_) {  // which needs up to six characters for one byte
+    return {Content::kObjects,
+            6 * record_bytes_max,
+            {"key", "value", "payload", "headers", "decodedKey", "decodedValue"}};
+  }
+  LineInput::Options how{Content::kText, record_bytes_max, {}, options_.null_marker};
+  for (const SchemaField& field : csv_.values.fields) {
+    how.members.push_back(field.name);
+  }
+  if (has_named_fields(options_)) {
+    how.content = Content::kObjects;
+  } else if (!options_.schemas.value.schema.empty() && !parses_key_ && !reads_partitions()) {
+    how.content = how.members.empty() ? Content::kJson : Content::kObjects;
+  }
+  return how;
 }
 
 bool LineParser::skips(std::string_view line) const {
   const bool needs_content =
       (parses_key_ && !reads_fields_) || options_.parse_partition || options_.schemas.is_used();
-  return needs_content && line.find_first_not_of(" \t") == std::string_view::npos &&
+  return needs_content && line != options_.null_marker &&
+         line.find_first_not_of(" \t") == std::string_view::npos &&
          line.find(separator_) == std::string_view::npos;
 }
 
@@ -180,7 +207,7 @@ Status LineParser::open_schemas(Backend& log) {
     if (!options_.key_fields.empty()) {
       WEIR_TRY_ASSIGN(csv_.keys, schemas.layout(RecordPart::kKey));
     }
-    if (reads_csv_) {
+    if (!reads_json_ && !parses_key_ && !reads_partitions()) {
       WEIR_TRY_ASSIGN(csv_.values, schemas.layout(RecordPart::kValue));
     }
     schemas_ = std::move(schemas);

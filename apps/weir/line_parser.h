@@ -2,6 +2,7 @@
 
 #include "apps/lib/input/csv_input.h"
 #include "apps/lib/input/json_members.h"
+#include "apps/lib/input/line_input.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/json_input.h"
 #include "apps/weir/named_fields.h"
@@ -21,10 +22,9 @@ class LineParser {
   static Result<LineParser> create(const ProduceOptions& options,
                                    const std::vector<std::string>& paths, Notices& notices);
 
-  bool reads_json() const { return reads_json_; }
   bool reads_csv() const { return reads_csv_; }
-  // Whether each line is one JSON text.
-  bool reads_json_lines() const;
+  // Call it after open_schemas().
+  LineInput::Options line_options(std::size_t record_bytes_max) const;
   // Whether a line without its line end is blank, and cannot be a record in this format.
   bool skips(std::string_view line) const;
   // Whether a line can name its partition.

@@ -3,11 +3,11 @@
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/input/input_paths.h"
-#include "apps/lib/input/json_lines.h"
-#include "apps/lib/input/line_reader.h"
+#include "apps/lib/input/line_input.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/line_parser.h"
+#include "apps/weir/written_offsets.h"
 
 #include <weir/log/producer.h>
 #include <weir/runtime/thread_annotations.h>
@@ -42,6 +42,17 @@ std::uint64_t total_bytes(const std::vector<std::string>& paths) {
   return total;
 }
 
+// A checksum follows the data that it covers. A pipe cannot be read twice.
+Status verify_files(const std::vector<std::string>& paths, const FileFormat& format) {
+  for (const std::string& path : paths) {
+    if (std::error_code ignored; path == "-" || !std::filesystem::is_other(path, ignored)) {
+      WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> file, open_input(path, format));
+      WEIR_TRY(file->can_rewind() ? file->verify() : Status());
+    }
+  }
+  return {};
+}
+
 // Sends the lines of the files until their end or a signal.
 class ProduceRun {
  public:
@@ -56,13 +67,21 @@ class ProduceRun {
                             !settings.partitioner_ignore_keys) {}
 
   Status execute(LogHandle& log, log::Producer& producer, const std::vector<std::string>& paths) {
+    if (Status verified = verify_files(paths, options_.format); !verified.ok()) {
+      return Error(verified.error().code(), verified.error().message() + ". Nothing was written");
+    }
     WEIR_TRY(open(paths.front()));
     WEIR_TRY(parser_.open_schemas(log.backend()));
     Backfill::Options how{options_.topic, total_bytes(paths), chooses_partitions_};
     if (log.embedded() == nullptr) {
       how.done = [this](const Result<log::RecordMetadata>& sent) {
         totals_.failed += sent.ok() ? 0U : 1U;
+        if (sent.ok() && sent->has_offset()) {
+          written_.add(sent->partition.partition, sent->offset);
+        }
       };
+    } else {
+      first_ends_ = WrittenOffsets::ends_of(log.admin(), options_.topic);
     }
     WEIR_TRY_ASSIGN(Backfill backfill,
                     Backfill::open(log.admin(), producer, notices_, std::move(how)));
@@ -84,13 +103,17 @@ class ProduceRun {
   }
 
   const Totals& totals() const { return totals_; }
+  // Call it after the producer's last flush.
+  std::string written_offsets(Admin& admin) {
+    if (!first_ends_.empty()) {
+      written_.add_growth(first_ends_, WrittenOffsets::ends_of(admin, options_.topic));
+    }
+    return written_.text();
+  }
 
  private:
   Status open(const std::string& path) {
-    WEIR_TRY_ASSIGN(std::unique_ptr<InputFile> input, InputFile::open(path, "input"));
-    if (options_.format.encoding == kBinaryEncoding) {
-      input->keep_compression();
-    }
+    WEIR_TRY_ASSIGN(std::unique_ptr<InputFile> input, open_input(path, options_.format));
     const MutexLock lock(mutex_);
     input_ = std::move(input);
     if (is_stopped_) {
@@ -106,35 +129,16 @@ class ProduceRun {
   }
 
   Status send_lines(Backfill& backfill) {
-    // JSON needs up to six characters for one byte.
-    LineReader reader(*input_, static_cast<std::size_t>(limit_) * (parser_.reads_json() ? 6 : 1),
-                      options_.format.encoding);
-    JsonLines json_lines;
+    LineInput reader(*input_, options_.format,
+                     parser_.line_options(static_cast<std::size_t>(limit_)), notices_);
+    WEIR_TRY(reader.open());
     for (;;) {
       WEIR_TRY_ASSIGN(const std::optional<LineReader::Line> line, reader.next());
       if (!line) {
         return {};
       }
-      Result<bool> is_record = check_line(*line, json_lines);
-      if (!is_record.ok()) {
-        return std::move(is_record).error().with_context(input_->name());
-      }
-      WEIR_TRY(*is_record ? send(backfill, *line) : Status());
+      WEIR_TRY(line->too_long || !parser_.skips(line->text) ? send(backfill, *line) : Status());
     }
-  }
-
-  // Returns false if the line is skipped.
-  Result<bool> check_line(const LineReader::Line& line, JsonLines& json_lines) {
-    if (line.number == 1 && line.text.find('\r') != std::string_view::npos) {
-      notices_.warn("line ends", 1, kCarriageReturnAdvice);
-    }
-    if (line.text == options_.null_marker) {
-      return true;
-    }
-    if (parser_.reads_json_lines()) {
-      return json_lines.is_record(line);
-    }
-    return line.too_long || !parser_.skips(line.text);
   }
 
   Status send_rows(Backfill& backfill) {
@@ -201,6 +205,8 @@ class ProduceRun {
   bool is_stopped_ WEIR_GUARDED_BY(mutex_) = false;
   std::uint64_t earlier_bytes_ = 0;  // of the files before input_
   Totals totals_;
+  WrittenOffsets written_;
+  std::vector<Offset> first_ends_;  // of an embedded log, which needs no callback for each record
 };
 
 Result<log::ProducerOptions> read_options(const ProduceOptions& options) {
@@ -237,6 +243,12 @@ Status send_all(LogHandle& log, const ProduceOptions& options,
                  fmt::format("{}. Not acknowledged: {} of {}", done.error().message(), failed,
                              count_with_noun(run.totals().records.load(), "record")));
   }
+  if (const std::string offsets = run.written_offsets(log.admin());
+      run.totals().records > 0 && !offsets.empty()) {
+    return Error(done.error().code(),
+                 fmt::format("{}. Records were already written{}; another run would repeat them",
+                             done.error().message(), offsets));
+  }
   return done;
 }
 
@@ -248,7 +260,10 @@ int produce(const CommonOptions& common, const ProduceOptions& options) {
     return report(kProgram, producer_options.error());
   }
   Notices notices([](const std::string& text) { say("{}: warning: {}\n", kProgram, text); });
-  const Result<std::vector<std::string>> paths = input_paths(options.file, notices);
+  if (common.quiet) {
+    notices.silence_readers();
+  }
+  const Result<std::vector<std::string>> paths = InputPaths(notices).add(options.file);
   if (!paths.ok()) {
     return report(kProgram, paths.error());
   }

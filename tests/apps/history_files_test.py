@@ -346,7 +346,7 @@ class MemberTypes(JobCase):
     def test_a_cell_is_never_rounded(self):
         path = self.file("in.csv", f"price,2nd time\n1,{EIGHT}\n1.005,{EIGHT}\n")
         self.assert_fails(1, "in.csv:3", program="fills", arguments=("--read", path))
-        self.assert_said("'/price' is 1.005, but must be a number with at most 2 decimal places")
+        self.assert_said("in.csv:3: column price: '1.005' is not a number with at most 2 decimal places")
 
     def test_loaded_rows_are_exported_with_their_names_and_digits(self):
         self.run_program("fills", "--load", self.file("in.csv", self.CSV), "--until-end")
@@ -528,7 +528,7 @@ class Endings(JobCase):
                                      preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL))
                 wait_until(lambda: any(self.temporary.glob("weir-files*")))
                 program.send_signal(number)
-                self.assertEqual(program.wait(TIMEOUT), 1)
+                self.assertEqual(program.wait(TIMEOUT), -number if number == signal.SIGINT else 1)
                 self.assertIn(b"interrupted", program.stderr.read())
                 self.assertEqual(list(self.temporary.iterdir()), [])
 

@@ -29,16 +29,12 @@ class Produce(Case):
         self.put('{"value":"é"}\n{"value":"b"}\n'.encode("utf-16"))
         self.assertEqual(self.stored("value"), [("é",), ("b",)])
 
-    def test_other_json_layouts_get_one_message(self):
+    def test_other_json_layouts_are_read(self):
         records = [{"value": "a"}, {"value": "b"}]
-        for text, advice in ((json.dumps(records).encode(), "jq -c '.[]'"),
-                             (json.dumps(records, indent=1).encode(), "jq -c '.[]'"),
-                             (b'[{"value":"a"},\n{"value":"b"}\n]', "jq -c '.[]'"),
-                             (json.dumps(records[0], indent=1).encode(), "jq -c .")):
-            self.put(text, code=1)
-            self.assertEqual(self.stderr.count(advice), 1)
-            self.assertLessEqual(self.stderr.count("was not written"), 1)
-        self.assertEqual(self.stored("value"), [])
+        for text in (json.dumps(records), json.dumps(records, indent=1), '[{"value":"a"},\n{"value":"b"}\n]',
+                     "".join(json.dumps(record, indent=1) for record in records)):
+            self.put(text.encode())
+        self.assertEqual(self.stored("value"), [("a",), ("b",)] * 4)
 
     def test_kcat_output_and_header_lists(self):
         self.put(b'{"topic":"x","partition":3,"offset":9,"tstype":"create","ts":1709542800000,"broker":1,'

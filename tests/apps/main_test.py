@@ -103,7 +103,7 @@ class OnFiles(FileCase):
                               stderr=subprocess.PIPE) as program:
             wait_until(lambda: any(self.temporary.iterdir()))
             program.send_signal(signal.SIGINT)
-            self.assertEqual(program.wait(TIMEOUT), 1)
+            self.assertEqual(program.wait(TIMEOUT), -signal.SIGINT)
             self.assertIn(b"interrupted", program.stderr.read())
 
 

@@ -61,12 +61,12 @@ class Lines(ProduceCase):
         self.assertEqual((record["key"], record["headers"], record["value"]),
                          ("1.10", [["h", "2e0"]], "[-1,123456789012345678901,0.10000000000000000001]"))
 
-    def test_a_schema_skips_blank_lines_and_explains_arrays(self):
+    def test_a_schema_skips_blank_lines_and_reads_arrays(self):
         order = {"order_id": 1, "zip": "a"}
         self.assertEqual(len(self.values(f"\ufeff```\n{json.dumps(order)}\r\n\n \n```", *self.avro())), 1)
         for indent in (None, 1):
-            self.assertEqual(self.values(json.dumps([order] * 2, indent=indent), *self.avro(), code=1), [])
-            self.assertEqual(self.said.count("jq -c '.[]'"), 1)
+            values = self.values(json.dumps([order] * 2, indent=indent), *self.avro())
+            self.assertEqual([(value["order_id"], value["zip"]) for value in values], [(1, "a")] * 2)
 
     def test_the_key_and_the_time_come_from_members(self):
         lines = ['{"id":7.0, "at":"2026-03-14T01:00+01:00"}', f'{{"id":"é","at":{MARCH_14}}}', '{"at":1}', '{"id":1}',

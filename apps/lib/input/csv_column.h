@@ -32,6 +32,7 @@ class CsvColumn {
   // For a member of a struct, which refuses a cell that is no number or time. `unit` is that of a time.
   static CsvColumn of_member(SchemaField::Type type, std::optional<TimeUnit> unit);
 
+  bool takes_text() const { return !declared_ || declared_ == SchemaField::Type::kString; }
   // The decimal mark that these cells prove, if they are this column's numbers.
   std::optional<char> find_decimal_mark(Cells cells, char separator) const;
   // Returns a cell that makes the column text although most cells are numbers, or null.

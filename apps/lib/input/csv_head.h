@@ -2,6 +2,8 @@
 
 #include "apps/lib/input/csv_reader.h"
 
+#include <weir/main/file_format.h>
+
 #include <functional>
 #include <optional>
 #include <span>
@@ -13,14 +15,15 @@ namespace weir::cli {
 
 // The table at the start of a CSV file.
 struct CsvHead {
-  char separator = ',';
+  CsvDialect dialect;
+  bool has_row_names = false;      // as in R, each row starts with a field that the header lacks
   CsvRecord header;                // without fields if the file is empty
   std::vector<CsvRecord> skipped;  // titles and notes above the header
-  std::vector<CsvRecord> rows;
+  std::vector<CsvRecord> rows;     // at most 131,072
 };
 
 struct CsvHeadOptions {
-  std::optional<char> separator;
+  const FileFormat& format;
   std::size_t record_bytes_max = CsvReader::kRecordBytesMax;
   // Whether a schema or an option has this name for a column.
   std::function<bool(const std::string&)> is_known_name;

@@ -1,6 +1,7 @@
 #include "apps/lib/input/csv_reader.h"
 
 #include "apps/lib/input/byte_search.h"
+#include "apps/lib/input/json/formula.h"
 #include "apps/lib/input/text/text_decoder.h"
 
 #include <fmt/format.h>
@@ -15,12 +16,15 @@ constexpr std::string_view kUnclosed = "a quotation mark is not closed";
 // Reads the fields of the record at the start of a text.
 class FieldScanner {
  public:
-  FieldScanner(std::string_view text, char separator, CsvRecordView& record,
+  FieldScanner(std::string_view text, const CsvDialect& dialect, CsvRecordView& record,
                std::forward_list<std::string>& unescaped)
       : text_(text),
         at_(text.data()),
         end_(at_ + text.size()),
-        separator_(separator),
+        separator_(dialect.separator),
+        quoting_(dialect.quoting),
+        trims_(quoting_ == Quoting::kWholeFields || quoting_ == Quoting::kUsual ||
+               separator_ == ' '),
         record_(record),
         unescaped_(unescaped) {}
 
@@ -29,13 +33,23 @@ class FieldScanner {
     at_ += text_.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;
     do {
       skip_blanks();
-      const std::string_view field = skip('"') ? quoted_field() : plain_field();
+      const bool is_quoted = quoting_ != Quoting::kNone && skip('"');
+      const std::string_view field = is_quoted ? quoted_field() : plain_field();
       record_.fields.emplace_back(field.data(), field.size());
-    } while (record_.error.empty() && skip(separator_));
+    } while (record_.error.empty() && skip_separator());
     return static_cast<std::size_t>(at_ - text_.data());
   }
 
  private:
+  using Quoting = CsvDialect::Quoting;
+
+  bool skip_separator() {
+    if (separator_ != ' ') {
+      return skip(separator_);
+    }
+    skip_blanks();
+    return !at_field_end();
+  }
   bool skip(char byte) {
     if (at_ == end_ || *at_ != byte) {
       return false;
@@ -44,50 +58,74 @@ class FieldScanner {
     return true;
   }
   void skip_blanks() {
-    while (at_ != end_ && (*at_ == ' ' || (*at_ == '\t' && separator_ != '\t'))) {
+    while (trims_ && at_ != end_ && (*at_ == ' ' || (*at_ == '\t' && separator_ != '\t'))) {
       ++at_;
     }
   }
   bool at_field_end() const {
-    return at_ == end_ || *at_ == separator_ || *at_ == '\n' || *at_ == '\r';
+    return at_ == end_ || *at_ == separator_ || *at_ == '\n' || *at_ == '\r' ||
+           (*at_ == '\t' && separator_ == ' ');
   }
-  // The next quotation mark, line end or `other`.
+  // The next quotation mark, tab, line end or `other`.
   const char* find_stop(const char* at, char other) const {
     return find_byte(text_, at, [stop = static_cast<signed char>(other)](auto byte) {
-      return (byte == stop) | (byte == '"') | (byte == '\n') | (byte == '\r');
+      return (byte == stop) | (byte == '"') | (byte == '\t') | (byte == '\n') | (byte == '\r');
     });
   }
   std::string_view plain_field() {
     const char* const begin = at_;
+    bool has_marks = false;
     for (at_ = find_stop(at_, separator_); !at_field_end(); at_ = find_stop(at_ + 1, separator_)) {
+      has_marks = has_marks || *at_ == '"';
+    }
+    if (has_marks && quoting_ == Quoting::kWholeFields) {
       record_.error = "an unquoted field contains a quotation mark";
     }
     const char* end = at_;
-    while (end != begin && (end[-1] == ' ' || end[-1] == '\t')) {
+    while (trims_ && end != begin && (end[-1] == ' ' || end[-1] == '\t')) {
       --end;
     }
-    return {begin, end};
+    return has_marks ? without_formula({begin, end}) : std::string_view(begin, end);
   }
   std::string_view quoted_field() {
+    record_.starts_quoted = record_.starts_quoted || record_.fields.empty();
     const char* const begin = at_;
     bool has_marks = false;
     while ((at_ = find_stop(at_, '"')) != end_) {
       if (!skip('"')) {
-        record_.last_line += *at_ == '\r' || at_[-1] != '\r' ? 1U : 0U;
+        record_.last_line += *at_ == '\r' || (*at_ == '\n' && at_[-1] != '\r') ? 1U : 0U;
         ++at_;
       } else if (skip('"')) {
         has_marks = true;
       } else {
         const std::string_view field(begin, at_ - 1);
-        skip_blanks();
-        if (!at_field_end()) {
-          record_.error = "text follows a closing quotation mark; double the marks inside a field";
-        }
-        return has_marks ? unescape(field, unescaped_.emplace_front()) : field;
+        return close(has_marks ? unescape(field, unescaped_.emplace_front()) : field);
       }
     }
     record_.error = kUnclosed;
     return unescape({begin, end_}, unescaped_.emplace_front());
+  }
+  std::string_view close(std::string_view field) {
+    if (separator_ != ' ') {
+      skip_blanks();
+    }
+    if (!at_field_end()) {
+      record_.error = "text follows a closing quotation mark; double the marks inside a field";
+    }
+    if (quoting_ == Quoting::kUsual && field.starts_with('\'') &&
+        exporting::looks_like_formula(field.substr(1))) {
+      record_.texts.push_back(record_.fields.size());
+      return field.substr(1);
+    }
+    return without_formula(field);
+  }
+  std::string_view without_formula(std::string_view field) {
+    if (quoting_ != Quoting::kUsual || !field.starts_with("=\"") ||
+        field.find('"', 2) != field.size() - 1) {
+      return field;
+    }
+    record_.texts.push_back(record_.fields.size());
+    return field.substr(2, field.size() - 3);
   }
   static std::string_view unescape(std::string_view field, std::string& out) {
     for (std::size_t i = 0; i < field.size(); i += field[i] == '"' ? 2U : 1U) {
@@ -100,6 +138,8 @@ class FieldScanner {
   const char* at_;
   const char* const end_;
   const char separator_;
+  const Quoting quoting_;
+  const bool trims_;
   CsvRecordView& record_;
   std::forward_list<std::string>& unescaped_;
 };
@@ -131,8 +171,15 @@ void CsvReader::skip_line_end() {
   record_.line = record_.last_line = line_;
   record_.fields.clear();
   record_.error.clear();
+  record_.starts_quoted = false;
+  record_.texts.clear();
   unescaped_.clear();
-  const std::size_t size = FieldScanner(text, separator_, record_, unescaped_).scan();
+  if (is_comment(text, dialect_.comment)) {
+    ++line_;
+    skips_line_ = true;
+    return true;
+  }
+  const std::size_t size = FieldScanner(text, dialect_, record_, unescaped_).scan();
   if (size == record_bytes_max_) {
     record_.error = fmt::format("the row is longer than {} bytes", record_bytes_max_);
   } else if (text.empty() || (size == text.size() && end_ == TextEnd::kOpen)) {
@@ -154,7 +201,8 @@ void CsvReader::skip_line_end() {
 CsvRecordView* CsvReader::next_view() {
   const auto is_empty = [](std::string_view field) { return field.empty(); };
   while (read_record()) {
-    if (!record_.error.empty() || !std::ranges::all_of(record_.fields, is_empty)) {
+    if (!record_.error.empty() || !record_.texts.empty() ||
+        !std::ranges::all_of(record_.fields, is_empty)) {
       return &record_;
     }
   }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::cli {
@@ -15,11 +16,13 @@ struct BasicCsvRecord {
   std::uint64_t last_line = 0;
   std::vector<Text> fields;
   std::string error;  // why the record is malformed; empty if it is not
+  bool starts_quoted = false;
+  std::vector<std::size_t> texts = {};  // the ascending indexes of fields that were marked as text
 
   // The same record with another type of fields.
   template <class Other>
   Other as() const {
-    return {line, last_line, {fields.begin(), fields.end()}, error};
+    return {line, last_line, {fields.begin(), fields.end()}, error, starts_quoted, texts};
   }
 };
 using CsvRecord = BasicCsvRecord<std::string>;
@@ -32,6 +35,20 @@ enum class TextEnd {
   kCut,       // nothing, but the last line may be incomplete
 };
 
+// How a file separates and quotes its fields.
+struct CsvDialect {
+  enum class Quoting {
+    kWholeFields,  // a quotation mark in an unquoted field is an error
+    kUsual,    // it is text; "'+49" and ="007", which mark text for spreadsheets, are +49 and 007
+    kRfc4180,  // it is text, and so are those marks and the blanks around a field
+    kNone,     // as kRfc4180, but no field is quoted
+  };
+
+  char separator = ',';  // a space stands for a run of spaces and tabs
+  Quoting quoting = Quoting::kWholeFields;
+  std::string comment = {};  // unless it is empty, lines that start with it are skipped
+};
+
 // Splits text into RFC 4180 records. In addition, lines may end in LF or CR, and blanks around a
 // field, byte order marks and rows of empty fields are ignored. A malformed record costs only its
 // first line, so an unclosed quotation mark does not swallow the rows after it.
@@ -42,8 +59,9 @@ class CsvReader {
  public:
   static constexpr std::size_t kRecordBytesMax = 64U << 10U;
 
-  explicit CsvReader(char separator, std::size_t record_bytes_max = kRecordBytesMax)
-      : separator_(separator), record_bytes_max_(record_bytes_max) {}
+  explicit CsvReader(char separator) : CsvReader({separator}, kRecordBytesMax) {}
+  CsvReader(CsvDialect dialect, std::size_t record_bytes_max)
+      : dialect_(std::move(dialect)), record_bytes_max_(record_bytes_max) {}
 
   void append(std::string_view text, TextEnd end);
   // Returns nullopt when no complete record is left.
@@ -57,7 +75,7 @@ class CsvReader {
   void skip_line_end();
   bool read_record();
 
-  char separator_;
+  CsvDialect dialect_;
   std::size_t record_bytes_max_;
   std::string buffer_;
   std::size_t at_ = 0;

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::main_program {
+namespace weir::cli {
 
 // Receives the serialized value of a line, or why the line is none.
 using TakeValue = std::function<Status(const Result<std::string_view>& value, std::uint64_t line)>;
@@ -26,9 +26,9 @@ struct RecordType {
 // `notices`. Requires: check_format() accepts `format`. Errors: those of `take`; all others name the
 // file.
 Status read_file_records(const std::string& path, const RecordType& type, const FileFormat& format,
-                         cli::Notices& notices, const TakeValue& take);
+                         Notices& notices, const TakeValue& take);
 
 // Whatever is wrong with the content is rejected input, not a wrong option or damaged data.
 Status as_rejected_input(const Status& read);
 
-}  // namespace weir::main_program
+}  // namespace weir::cli

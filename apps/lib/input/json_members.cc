@@ -20,8 +20,8 @@ std::string member_path(std::string path, std::string_view name) {
 }  // namespace
 
 JsonMembers::JsonMembers(const state::TypeLayout& type, const TimeSpelling& times,
-                         const std::vector<std::string>& null_markers, Notices& notices)
-    : null_markers_(&null_markers), notices_(notices), root_(plan(type, "", times, 0)) {}
+                         const FileFormat& format, Notices& notices)
+    : format_(&format), notices_(notices), root_(plan(type, "", times, 0)) {}
 
 JsonMembers::JsonMembers(const std::string& name, const TimeSpelling& times, Notices& notices)
     : notices_(notices), keeps_numbers_(times.unit.empty() && times.date_format.empty()) {
@@ -37,7 +37,8 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
   const state::TypeLayout& plain = part.field.is_nullable ? type.arguments.front() : type;
   if (part.field.type == SchemaField::Type::kTimestamp) {
     part.times.emplace(TimeColumn::Kind::kInstant, time_unit_of(type), times);
-    has_nested_times_ = has_nested_times_ || depth > 1;
+  } else if (is_byte_type(type)) {
+    part.characters.emplace();
   } else if (plain.name == "object") {
     for (const state::TypeLayout& member : plain.arguments) {
       if (!member.arguments.empty()) {  // unless it is nested too deeply
@@ -56,6 +57,7 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
       part.parts.push_back(plan(element, path, times, depth + 1));
     }
   }
+  has_nested_parts_ = has_nested_parts_ || depth > 1;
   return part;
 }
 
@@ -92,17 +94,35 @@ Status JsonMembers::rewrite_time(Part& part, const ExportValue& value,
   return {};
 }
 
+// The serde refuses a number that is not rounded, so that its record can become a dead letter.
+void JsonMembers::rewrite_decimal(const Part& part, const ExportValue& value,
+                                  std::optional<ExportValue>& change) {
+  const Result<std::string> fitted = fit_to_scale(value.text, part.field.scale, format_->round);
+  if (!fitted.ok()) {
+    notices_.warn("decimal places", line_, part.label + ": " + fitted.error().message());
+  } else if (*fitted != value.text) {
+    change = keep_scalar(*fitted);
+  }
+}
+
 [[gnu::always_inline]] inline Status JsonMembers::rewrite_scalar(
     Part& part, const ExportValue& value, std::optional<ExportValue>& change) {
   const bool is_text = value.kind == JsonKind::kString;
-  if (part.field.is_nullable && null_markers_ != nullptr &&
-      std::ranges::count(*null_markers_, value.text) > 0) {
+  if (part.field.is_nullable && format_ != nullptr &&
+      std::ranges::count(format_->null_markers, value.text) > 0) {
     change.emplace();
     return {};
   }
   if (part.times && (keeps_numbers_ ? is_text && !whole_number(value.text)
                                     : is_text || value.kind == JsonKind::kNumber)) {
     return rewrite_time(part, value, change);
+  }
+  if (part.field.type == SchemaField::Type::kDecimal &&
+      may_exceed_scale(value.text, part.field.scale)) {
+    rewrite_decimal(part, value, change);
+  }
+  if (part.characters && is_text) {
+    part.characters->see(value.text, part.label, line_, notices_);
   }
   const bool wants_number =
       part.field.type == SchemaField::Type::kInt64 || part.field.type == SchemaField::Type::kDouble;
@@ -129,10 +149,9 @@ void JsonMembers::match_members(Part& part) {
     }
   }
   for (std::size_t inner = 0; inner < parts.size() && !is_container; ++inner) {
-    const auto found = parts[inner].field.is_nullable
-                           ? members.end()
-                           : find_named(members, parts[inner].name, &ExportMember::name);
-    if (found != members.end() && part_named(found->name) == parts.size()) {
+    const auto found = find_named(members, parts[inner].name, &ExportMember::name);
+    if (found != members.end() && found->name != parts[inner].name &&
+        &*find_named(parts, found->name, &Part::name) == &parts[inner]) {
       part.matches.push_back({static_cast<std::size_t>(found - members.begin()), inner, true});
     }
   }

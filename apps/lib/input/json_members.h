@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/input/narrow_numbers.h"
 #include "apps/lib/input/notices.h"
 #include "apps/lib/input/object_splitter.h"
 #include "apps/lib/input/schema_layout.h"
@@ -16,15 +17,15 @@
 namespace weir::cli {
 
 // Rewrites a JSON document from a file so that its type's serde reads what the file means: times in
-// any spelling and zone, numbers in quotation marks, null markers, and required members under a
+// any spelling and zone, numbers in quotation marks, null markers, rounding, and members under a
 // similar name. Everything else is left for the serde to read or refuse.
 //
 // Threading: confined to its owner.
 class JsonMembers {
  public:
-  // `type`: the argument of a layout "json<...>". Borrows `null_markers` and `notices`.
-  JsonMembers(const state::TypeLayout& type, const TimeSpelling& times,
-              const std::vector<std::string>& null_markers, Notices& notices);
+  // `type`: the argument of a layout "json<...>". Borrows `format` and `notices`.
+  JsonMembers(const state::TypeLayout& type, const TimeSpelling& times, const FileFormat& format,
+              Notices& notices);
   // Rewrites only the time in the member `name`, in which a number counts milliseconds.
   JsonMembers(const std::string& name, const TimeSpelling& times, Notices& notices);
 
@@ -34,8 +35,8 @@ class JsonMembers {
   std::span<const ExportMember> members() {
     return is_object_ ? root_.splitter.members() : std::span<ExportMember>();
   }
-  // Whether a time is deeper than in a member of the document.
-  bool has_nested_times() const { return has_nested_times_; }
+  // Whether a member of the document has members or elements.
+  bool has_nested_parts() const { return has_nested_parts_; }
 
  private:
   // A member, and the part that it is read as.
@@ -52,6 +53,7 @@ class JsonMembers {
     std::optional<TimeColumn> times = {};
     std::vector<Part> parts = {};  // the members, or what the elements of a container repeat
     unsigned notes = 0;            // those that `notices_` has had
+    std::optional<CharacterWatch> characters = {};  // if it may be a char
     // The current object or array, and what is kept as long as its members have the same names.
     ObjectSplitter splitter = {};
     std::vector<Match> matches = {};
@@ -67,13 +69,15 @@ class JsonMembers {
   Status rewrite_nested(Part& part, const ExportValue& value, std::optional<ExportValue>& change);
   Status rewrite_scalar(Part& part, const ExportValue& value, std::optional<ExportValue>& change);
   Status rewrite_time(Part& part, const ExportValue& value, std::optional<ExportValue>& change);
+  void rewrite_decimal(const Part& part, const ExportValue& value,
+                       std::optional<ExportValue>& change);
   // Returns whether the members of `part.splitter` have changed; `part.joined` is then their JSON.
   Result<bool> rewrite_members(Part& part, char open);
   ExportValue keep_scalar(std::string_view json);
 
-  const std::vector<std::string>* null_markers_ = nullptr;
+  const FileFormat* format_ = nullptr;
   Notices& notices_;
-  bool has_nested_times_ = false;
+  bool has_nested_parts_ = false;
   bool keeps_numbers_ = false;
   bool is_object_ = false;  // the last document
   Part root_;

@@ -1,5 +1,7 @@
 #include "apps/lib/input/line_reader.h"
 
+#include "apps/lib/input/byte_search.h"
+
 namespace weir::cli {
 
 // What one read gives; empty at the end.
@@ -11,9 +13,18 @@ Result<std::string_view> LineReader::read_text() {
       return std::move(text).error().with_context(input_.name());
     }
     if (!text->empty() || chunk.empty()) {
+      is_ascii_ = is_ascii_ && find_byte(*text, text->data(), [](auto byte) { return byte < 0; }) ==
+                                   text->data() + text->size();
       return text;
     }
   }
+}
+
+Result<std::string_view> LineReader::peek() {
+  WEIR_TRY_ASSIGN(const std::string_view more, read_text());
+  unread_ = peeked_ += more;
+  unread_.remove_prefix(unread_.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  return unread_;
 }
 
 Result<std::optional<LineReader::Line>> LineReader::join_line() {

@@ -43,6 +43,14 @@ class LineReader {
     unread_.remove_prefix(end + 1);
     return std::optional(line_of(text, end));
   }
+  // Reads more, and returns all the text so far. Call it only before the other functions.
+  Result<std::string_view> peek();
+  // Instead of next(): the next piece of the text, which is empty at the end.
+  Result<std::string_view> next_piece() {
+    return unread_.empty() ? read_text() : std::exchange(unread_, {});
+  }
+  // Whether all the text so far, including some after the last line, is ASCII.
+  bool is_ascii() const { return is_ascii_; }
 
  private:
   Result<std::string_view> read_text();
@@ -59,6 +67,8 @@ class LineReader {
   TextDecoder decoder_;
   std::string_view unread_;  // of the last chunk
   std::string joined_;
+  std::string peeked_;
+  bool is_ascii_ = true;
   std::uint64_t number_ = 0;
 };
 

@@ -2,30 +2,44 @@
 
 #include "apps/lib/input/ascii.h"
 
-#include <string>
-
 namespace weir::cli {
 namespace {
 
-std::string name_without(std::string_view name, std::string_view characters) {
-  std::string rest = lower_case(name);
-  std::erase_if(rest, [&](char byte) { return characters.find(byte) != std::string_view::npos; });
-  return rest;
+// Compares without regard to case. It runs for each line of JSON that lacks an optional member.
+template <class Counts>
+bool have_same_letters(std::string_view a, std::string_view b, Counts counts) {
+  const auto take = [counts](std::string_view& rest) {
+    for (; !rest.empty(); rest.remove_prefix(1)) {
+      if (const char byte = rest.front(); counts(byte)) {
+        rest.remove_prefix(1);
+        return is_upper(byte) ? byte - 'A' + 'a' : static_cast<unsigned char>(byte);
+      }
+    }
+    return -1;
+  };
+  while (!a.empty() || !b.empty()) {
+    if (take(a) != take(b)) {
+      return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
 
 NameMatch match_names(std::string_view a, std::string_view b) {
-  constexpr std::string_view kPunctuation = R"( !"#$%&'()*+,-./:;<=>?@[\]^_`{|}~)";
   if (a == b) {
     return NameMatch::kExact;
   }
-  const std::string letters = name_without(a, kPunctuation);
-  if (letters.empty() || letters != name_without(b, kPunctuation)) {
+  const auto is_no_punctuation = [](char byte) {
+    return (byte >= 'a' && byte <= 'z') || is_upper(byte) || is_digit(byte) || byte < ' ' ||
+           byte > '~';
+  };
+  if (!have_same_letters(a, b, is_no_punctuation) || std::ranges::none_of(a, is_no_punctuation)) {
     return NameMatch::kNone;
   }
-  return name_without(a, " _-") == name_without(b, " _-") ? NameMatch::kSimilar
-                                                          : NameMatch::kLetters;
+  const auto is_no_gap = [](char byte) { return byte != ' ' && byte != '_' && byte != '-'; };
+  return have_same_letters(a, b, is_no_gap) ? NameMatch::kSimilar : NameMatch::kLetters;
 }
 
 }  // namespace weir::cli

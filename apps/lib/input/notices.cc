@@ -32,13 +32,19 @@ std::string Notices::place(std::uint64_t line) const {
   return file_.empty() ? fmt::format("line {}", line) : fmt::format("{}:{}", file_, line);
 }
 
+void Notices::warn_of_file(const std::string& text) const {
+  if (!is_quiet_) {
+    sink_(text);
+  }
+}
+
 void Notices::warn(std::string_view kind, std::uint64_t line, std::string_view text) {
   constexpr std::uint64_t kWarningsMax = 20;
   const std::uint64_t count = ++counts_[std::string(kind)];
   if (count <= kWarningsMax) {
-    sink_(fmt::format("{}: {}", place(line), text));
+    warn_of_file(fmt::format("{}: {}", place(line), text));
   } else if (count == kWarningsMax + 1) {
-    sink_(fmt::format("{}: further warnings about {} are omitted", place(line), kind));
+    warn_of_file(fmt::format("{}: further warnings about {} are omitted", place(line), kind));
   }
 }
 
@@ -65,7 +71,7 @@ void Notices::note(std::uint64_t line, std::string_view name, std::string_view c
     text += "; it has no offset, so UTC is assumed; set --time-zone to the zone of the file";
     text += likely_zone_.empty() ? "" : ", which for the program's windows is " + likely_zone_;
   }
-  sink_(text);
+  warn_of_file(text);
 }
 
 }  // namespace weir::cli

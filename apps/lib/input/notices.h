@@ -63,6 +63,8 @@ class Notices {
   explicit Notices(Sink sink, std::string likely_zone = {})
       : sink_(std::move(sink)), likely_zone_(std::move(likely_zone)) {}
 
+  // From now on, only warn(text) has an effect.
+  void silence_readers() { is_quiet_ = true; }
   void set_file(std::string name) { file_ = std::move(name); }
   // "FILE:3", or "line 3" without a file.
   std::string place(std::uint64_t line) const;
@@ -70,7 +72,9 @@ class Notices {
 
   // Bounds: 20 warnings for each `kind`, and then one that says so.
   void warn(std::string_view kind, std::uint64_t line, std::string_view text);
-  // For what concerns no single line.
+  // For a reader's choice that concerns no single line.
+  void warn_of_file(const std::string& text) const;
+  // For what does not concern the reading.
   void warn(const std::string& text) const { sink_(text); }
   // Warns about the notes that this column or member has not had before.
   void note(std::uint64_t line, std::string_view name, std::string_view cell,
@@ -80,6 +84,7 @@ class Notices {
   Sink sink_;
   std::string likely_zone_;
   std::string file_;
+  bool is_quiet_ = false;
   std::map<std::string, unsigned, std::less<>> notes_;        // by name
   std::map<std::string, std::uint64_t, std::less<>> counts_;  // by kind
 };

@@ -32,9 +32,17 @@ SchemaField::Type field_type(const state::TypeLayout& type) {
 }  // namespace
 
 SchemaField field_of_type(const state::TypeLayout& type) {
-  return {.name = {},
-          .type = field_type(*without_optional(&type)),
-          .is_nullable = type.is("optional", 1)};
+  const state::TypeLayout& plain = *without_optional(&type);
+  SchemaField field{.name = {}, .type = field_type(plain), .is_nullable = type.is("optional", 1)};
+  if (plain.is("decimal", 1)) {
+    field.scale = static_cast<std::int32_t>(whole_number(plain.arguments[0].name).value_or(0));
+  }
+  return field;
+}
+
+bool is_byte_type(const state::TypeLayout& type) {
+  const std::string_view name = without_optional(&type)->name;
+  return name == "int8" || name == "uint8";
 }
 
 TimeUnit time_unit_of(const state::TypeLayout& type) {
@@ -49,6 +57,9 @@ SchemaLayout struct_layout(const state::TypeLayout& type) {
   for (const state::TypeLayout& member : type.arguments) {
     SchemaField& field = layout.fields.emplace_back(field_of_type(member.arguments.front()));
     field.name = member.member_name();
+    if (is_byte_type(member.arguments.front())) {
+      layout.byte_members.insert(field.name);
+    }
     if (field.type == SchemaField::Type::kTimestamp) {
       layout.time_units[field.name] = time_unit_of(member.arguments.front());
     }

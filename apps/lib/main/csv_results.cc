@@ -63,13 +63,14 @@ std::size_t CsvResults::column_of(const std::string& name) {
   return column->second;
 }
 
-Status CsvResults::set_cell(const std::string& name, std::string_view text) {
+Status CsvResults::set_cell(const std::string& name, std::string_view text,
+                            exporting::CsvText form) {
   if (text.find('\0') != std::string_view::npos) {
     return exporting::column_error(name, "CSV cannot hold a NUL character; use -o json");
   }
   const std::size_t column = column_of(name);
   cells_[column].clear();
-  exporting::append_csv_text(text, cells_[column]);
+  exporting::append_csv_text(text, cells_[column], form);
   return {};
 }
 
@@ -99,7 +100,10 @@ Status CsvResults::set_field(const std::string& name, std::string_view layout, B
           column, fmt::format("CSV has at most {} columns; use -o json", kResultColumnsMax));
     }
     const ExportValue& value = parts[i].value;
-    WEIR_TRY(value.kind == ExportValue::Kind::kNull ? Status() : set_cell(column, value.text));
+    const auto form =
+        value.kind == ExportValue::Kind::kString ? text_form_ : exporting::CsvText::kGuarded;
+    WEIR_TRY(value.kind == ExportValue::Kind::kNull ? Status()
+                                                    : set_cell(column, value.text, form));
   }
   return {};
 }

@@ -31,11 +31,38 @@ Result<TopicAndText> split_topic(const std::string& argument, const internal::Us
                            argument, fmt::join(std::views::keys(topics.inputs), ", ")));
 }
 
+// The last of `arguments` that names this topic or none.
+std::string text_for_topic(const std::vector<std::string>& arguments, const std::string& topic,
+                           const internal::UserTopics& topics) {
+  std::string text;
+  for (const std::string& argument : arguments) {
+    const Result<TopicAndText> given = split_topic(argument, topics);
+    if (!given.ok() || given->first == topic) {
+      text = given.ok() ? given->second : argument;
+    }
+  }
+  return text;
+}
+
+void add_csv_text_option(CLI::App& app, exporting::CsvText& form) {
+  const auto choose = [&form](const std::string& name) {
+    form = name == "plain" ? exporting::CsvText::kPlain : exporting::CsvText::kSpreadsheet;
+  };
+  app.add_option_function<std::string>(
+         "--csv-text", choose,
+         "Quote all text of -o csv; plain adds no apostrophe to formulas, and spreadsheet also "
+         "keeps 00501 from becoming a number")
+      ->check(CLI::IsMember({"plain", "spreadsheet"}));
+}
+
 void check_printing_options(const CLI::App& app, const FileOptions& options) {
   const bool prints = app.count("--read") + app.count("--replay") > 0;
   if (options.prints_csv && !prints) {
     throw CLI::RequiresError("--output-format csv",
                              "--read or --replay; for a topic, use `weir export`");
+  }
+  if (!options.prints_csv && app.count("--csv-text") > 0) {
+    throw CLI::RequiresError("--csv-text", "--output-format csv");
   }
   if (options.prints_csv && app.count("--compare") > 0) {
     throw CLI::ExcludesError("--compare", "--output-format csv");
@@ -52,7 +79,7 @@ void check_printing_options(const CLI::App& app, const FileOptions& options) {
 void add_file_options(CLI::App& app, FileOptions& options) {
   CLI::Option* const read =
       app.add_option("--read", options.read,
-                     "Run on this file or folder (text, JSON Lines or CSV, also compressed; - is "
+                     "Run on this file or folder (text, JSON or CSV, also compressed; - is "
                      "stdin) in event-time order, and print the results; repeatable")
           ->type_name("[TOPIC=]FILE")
           ->excludes("--bootstrap-server", "--partitions", "--console", "--http", "--listen");
@@ -67,6 +94,10 @@ void add_file_options(CLI::App& app, FileOptions& options) {
       app.add_option("--key", options.keys,
                      "Member or column that becomes the key of a file's records; repeatable")
           ->type_name("[TOPIC=]MEMBER"));
+  dependent.push_back(app.add_option("--columns", options.columns, cli::kColumnsHelp)
+                          ->type_name("[TOPIC=]NAME,..."));
+  dependent.push_back(app.add_option("--records", options.records, cli::kRecordsHelp)
+                          ->type_name("[TOPIC=]POINTER"));
   dependent.push_back(app.add_option("--input-format", options.format.input_format,
                                      "Format of the files (default: detected)")
                           ->type_name("csv|jsonl|text"));
@@ -75,6 +106,7 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                           ->type_name("TEXT"));
   dependent.push_back(
       app.add_flag("--as-written", options.keeps_order, "Keep the order of the files' lines"));
+  add_csv_text_option(app, options.csv_text);
   app.add_option("--speed", options.speed,
                  "Write the records of --load at N times the pace of their event times")
       ->type_name("N")
@@ -121,6 +153,11 @@ Result<std::vector<InputSource>> input_sources(const FileOptions& options,
       };
     }
     source.file.format = options.format;
+    source.file.format.records = text_for_topic(options.records, given.first, topics);
+    if (const std::string names = text_for_topic(options.columns, given.first, topics);
+        !names.empty()) {
+      source.file.format.columns = cli::column_names(names);
+    }
     source.file.keeps_order = options.keeps_order;
     sources.push_back(std::move(source));
   }
@@ -135,10 +172,15 @@ Result<AppOptions> given_settings(AppOptions defaults, const cli::StreamOptions&
   return cli::override_settings(std::move(defaults), settings);
 }
 
-cli::Notices notices_of(const std::string& program, const internal::UserTopics& topics) {
-  return cli::Notices(
+cli::Notices notices_of(const std::string& program, const internal::UserTopics& topics,
+                        const cli::CommonOptions& common) {
+  cli::Notices notices(
       [program](const std::string& text) { cli::say("{}: warning: {}\n", program, text); },
       topics.time_zone);
+  if (common.quiet) {
+    notices.silence_readers();
+  }
+  return notices;
 }
 
 }  // namespace weir::main_program

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/stream_program.h"
+#include "apps/lib/export/core/cell_text.h"
 #include "apps/lib/main/sorted_input.h"
 
 #include <string>
@@ -13,8 +14,11 @@ struct FileOptions {
   std::vector<std::string> read;
   std::vector<std::string> load;
   std::vector<std::string> keys;
+  std::vector<std::string> columns;
+  std::vector<std::string> records;
   std::vector<std::string> allowed_losses;
   FileFormat format;
+  exporting::CsvText csv_text = exporting::CsvText::kGuarded;
   double speed = 0;  // of --load, relative to the event times; 0: at once
   bool keeps_order = false;
   bool prints_csv = false;
@@ -32,6 +36,7 @@ Result<std::vector<InputSource>> input_sources(const FileOptions& options,
 Result<AppOptions> given_settings(AppOptions defaults, const cli::StreamOptions& options);
 
 // Warnings of this program on stderr.
-cli::Notices notices_of(const std::string& program, const internal::UserTopics& topics);
+cli::Notices notices_of(const std::string& program, const internal::UserTopics& topics,
+                        const cli::CommonOptions& common);
 
 }  // namespace weir::main_program

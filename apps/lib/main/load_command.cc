@@ -25,6 +25,18 @@ void warn_of_future(const SortedInput& input, const AppOptions& options, cli::No
   }
 }
 
+// A running application waits only for records that are already stored. A loader need not have the
+// permission to describe its group.
+void warn_if_running(Admin& admin, const std::string& application, const cli::Notices& notices) {
+  if (const Result<GroupDescription> group = admin.describe_group(application);
+      group.ok() && !group->members.empty()) {
+    notices.warn(fmt::format(
+        "application {} is running, so it can close windows and joins before all partitions have "
+        "their records; for the results of --read, load the files while it is stopped",
+        application));
+  }
+}
+
 }  // namespace
 
 Status create_missing_topics(Admin& admin, const std::map<std::string, TopicConfig>& topics,
@@ -48,7 +60,7 @@ FileLoad::FileLoad(const std::string& program, const internal::UserTopics& topic
       options_(options),
       files_(files),
       memory_limit_(settings.memory_max_bytes),
-      notices_(notices_of(program, topics)),
+      notices_(notices_of(program, topics, options.common)),
       input_(topics, settings, {system_clock().now(), 0}, notices_) {}
 
 Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
@@ -84,6 +96,9 @@ Status FileLoad::run_alone() {
 Status FileLoad::run_on(cli::LogHandle& log) {
   WEIR_TRY(log.wait_until_ready([this] { return stop_.load(); }));
   WEIR_TRY(open(log.admin()));
+  if (files_.speed == 0) {
+    warn_if_running(log.admin(), options_.application_id, notices_);
+  }
   log::ProducerOptions options;
   options.batch_size = 64 << 10;
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,

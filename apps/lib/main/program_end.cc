@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <optional>
@@ -29,6 +30,27 @@ constexpr std::array<int, 3> kEndingSignals{SIGINT, SIGTERM, SIGHUP};
 std::atomic<pid_t> g_scratch_owner{0};  // a forked child is not that process
 std::atomic<int> g_scratch_event{-1};
 std::atomic<int> g_ending_signal{0};
+std::atomic<const char*> g_scratch_path{nullptr};
+
+// Other threads may still add a file.
+void remove_scratch_at_exit() {
+  constexpr int kAttemptsMax = 10;
+  const char* const path = g_scratch_owner == ::getpid() ? g_scratch_path.load() : nullptr;
+  for (int i = 0; path != nullptr && i < kAttemptsMax && ::access(path, F_OK) == 0; ++i) {
+    std::error_code ignored;
+    std::filesystem::remove_all(path, ignored);
+  }
+}
+
+// A shell continues its loop unless the program dies of its SIGINT.
+const char* removal_script(int signal) {
+  static_assert(cli::kRuntimeFailure == 1);
+  if (signal == SIGINT) {
+    return R"(trap '' INT; command -p rm -rf -- "$0"; trap - INT; kill -s INT $$; exit 130)";
+  }
+  return signal == SIGPIPE ? R"(command -p rm -rf -- "$0"; kill -s PIPE $$)"
+                           : R"(command -p rm -rf -- "$0"; exit 1)";
+}
 
 void die_of(int signal) {
   std::signal(signal, SIG_DFL);
@@ -86,11 +108,14 @@ class WatchedScratch final : public Scratch {
       }
     }
     WEIR_TRY_ASSIGN(path_, directory_.emplace().create("weir-files"));
+    g_scratch_path = path_.c_str();
+    [[maybe_unused]] static const int registered = std::atexit(remove_scratch_at_exit);
     thread_ = std::thread([this] { watch(); });
     return {};
   }
 
   ~WatchedScratch() override {
+    g_scratch_path = nullptr;
     directory_.reset();
     if (thread_.joinable()) {
       wake_scratch();
@@ -124,7 +149,8 @@ class WatchedScratch final : public Scratch {
   // The other threads still create files, and would report their failures.
   void end() const {
     set_log_level(LogLevel::kOff);
-    const bool is_closed_pipe = g_ending_signal == SIGPIPE;
+    const int cause = g_ending_signal;
+    const bool is_closed_pipe = cause == SIGPIPE;
     if (pollfd errors{STDERR_FILENO, POLLOUT, 0}; !is_closed_pipe && ::poll(&errors, 1, 0) > 0) {
       cli::say("{}: interrupted before the end of the input\n", options_.program);
     }
@@ -133,15 +159,14 @@ class WatchedScratch final : public Scratch {
       std::signal(signal, SIG_IGN);
     }
     handle_signal(SIGPIPE, end_by);
-    static_assert(cli::kRuntimeFailure == 1);
-    ::execl("/bin/sh", "sh", "-c",
-            is_closed_pipe ? R"(command -p rm -rf -- "$0"; kill -s PIPE $$)"
-                           : R"(command -p rm -rf -- "$0"; exit 1)",
-            path_.c_str(), nullptr);
+    if (cause == SIGINT) {
+      handle_signal(SIGINT, end_by);  // a shell cannot restore a signal that it finds ignored
+    }
+    ::execl("/bin/sh", "sh", "-c", removal_script(cause), path_.c_str(), nullptr);
     std::error_code ignored;  // in an image without a shell
     std::filesystem::remove_all(path_, ignored);
-    if (is_closed_pipe) {
-      die_of(SIGPIPE);
+    if (is_closed_pipe || cause == SIGINT) {
+      die_of(cause);
     }
     std::_Exit(cli::kRuntimeFailure);
   }

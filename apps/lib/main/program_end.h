@@ -19,6 +19,7 @@ Status flush_stdout();
 
 // A temporary directory for work that a signal may abandon. While it lives, SIGINT, SIGTERM, SIGHUP
 // or a closed pipe removes it and ends the process at once, whatever the other threads are doing.
+// A call of exit() also removes it.
 //
 // Threading: one at a time, and not beside a cli::StopSignal.
 class Scratch {

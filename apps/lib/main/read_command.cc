@@ -17,7 +17,7 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
   const internal::UserTopics topics = internal::user_topics(topology);
   WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(std::move(defaults), options));
   WEIR_TRY_ASSIGN(const std::vector<InputSource> sources, input_sources(files, topics));
-  cli::Notices notices = notices_of(program, topics);
+  cli::Notices notices = notices_of(program, topics, options.common);
   for (const auto& entry : topics.inputs) {
     const auto is_read = [&](const InputSource& source) {
       return source.file.topic == entry.first;

@@ -84,7 +84,7 @@ Result<int> run_replay_command(const std::string& program, const Topology& topol
   settings.application_id = options.application_id;
   const MemoryBudget::Limit memory_limit(settings.memory_max_bytes);
   const internal::UserTopics topics = internal::user_topics(topology);
-  const cli::Notices notices = notices_of(program, topics);
+  const cli::Notices notices = notices_of(program, topics, options.common);
   WEIR_TRY_ASSIGN(const ReplayedLog log, open_replayed_log(program, topology, options));
   ReplayProgress progress(program, options.common.quiet);
   const bool is_bucket = log.folder != nullptr && log.folder->is_bucket();

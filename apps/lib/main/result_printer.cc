@@ -53,13 +53,14 @@ Status print_results(OrderedRun& run, cli::Format format) {
   return {};
 }
 
-Status print_csv_results(OrderedRun& run, internal::OutputTypes types) {
+Status print_csv_results(OrderedRun& run, exporting::CsvText form, internal::OutputTypes types) {
   std::erase_if(types, [&run](const auto& type) { return !run.outputs.contains(type.first); });
   for (const auto& [name, output] : run.outputs) {  // dead letters, chosen topics and stores
     types.try_emplace(name,
                       internal::OutputType{output.topic().key_layout, output.topic().value_layout});
   }
   CsvResults table(types);
+  table.set_text_form(form);
   for (auto& entry : run.outputs) {
     Status added;
     WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
@@ -170,10 +171,11 @@ Result<bool> ResultPrinter::report_losses(RunLosses& losses, bool accepts_all) c
 
 Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) const {
   begin_printing();
-  WEIR_TRY(files_.prints_csv ? print_csv_results(run, run.selection.store.empty()
-                                                          ? internal::output_types(topology)
-                                                          : internal::OutputTypes())
-                             : print_results(run, common_.format));
+  WEIR_TRY(files_.prints_csv
+               ? print_csv_results(run, files_.csv_text,
+                                   run.selection.store.empty() ? internal::output_types(topology)
+                                                               : internal::OutputTypes())
+               : print_results(run, common_.format));
   if (const std::string range = range_text(run.selection.times);
       !range.empty() &&
       std::ranges::none_of(std::views::values(run.outputs), &OrderedOutput::has_visited)) {

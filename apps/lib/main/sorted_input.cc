@@ -7,6 +7,8 @@
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
 
+#include <weir/state/internal/type_layout.h>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -21,10 +23,16 @@ bool needs_probe(const internal::UserTopic& topic) {
   return topic.value_layout != "string" || topic.has_payload_time || topic.has_own_time_function;
 }
 
+bool has_converted_part(const state::TypeLayout& type) {
+  // `version` also holds the arguments of a type that is nested too deeply to tell.
+  return type.is("any", 0) || type.version.find('<') != std::string_view::npos ||
+         std::ranges::any_of(type.arguments, has_converted_part);
+}
+
 // Whether it is JSON without a member that the program converts.
-bool is_described(const std::string& layout) {
-  return layout.starts_with("json<") && layout.find("any>") == std::string::npos &&
-         layout.find("any,") == std::string::npos;
+bool is_described(std::string_view layout) {
+  const state::TypeLayout type = state::take_layout(layout);
+  return type.is("json", 1) && !has_converted_part(type);
 }
 
 NullableBytes key_of(const InputLine& line) {
@@ -61,6 +69,7 @@ Status SortedInput::read(const std::vector<InputSource>& sources) {
     formats[source.file.topic] = &source.file.format;
   }
   for (const auto& [topic, format] : formats) {
+    WEIR_TRY(check_readable(topic));
     WEIR_TRY(check_times(topic, *format));
   }
   return {};
@@ -68,17 +77,18 @@ Status SortedInput::read(const std::vector<InputSource>& sources) {
 
 Status SortedInput::read_source(const InputSource& source) {
   const auto& [name, topic] = *topics_.inputs.find(source.file.topic);
-  const RecordType type{topic.value_layout, source.key_member, topic.key_layout};
+  const cli::RecordType type{topic.value_layout, source.key_member, topic.key_layout};
   const Target target{name, totals_[name], topic.has_payload_time, source.file.keeps_order};
   topics_at_[records_.end()] = &name;
   const auto take = [&](const InputLine& line, std::string_view value) -> Status {
+    ++target.totals.lines;
     Status added = line.problem.ok() ? add(target, line, value) : line.problem;
     const bool is_of_line =
         !added.ok() && added.error().code() != Errc::kIo && added.error().code() != Errc::kNoSpace;
     return is_of_line ? skip(added.error(), line.line) : added;
   };
   LineBatches batches(decoder(source.file), take, concurrency(source));
-  const TakeValue queue = [&](const Result<std::string_view>& value, std::uint64_t line) {
+  const cli::TakeValue queue = [&](const Result<std::string_view>& value, std::uint64_t line) {
     if (!value.ok()) {
       return batches.add({.line = line, .problem = value.error()}, {});
     }
@@ -86,12 +96,13 @@ Status SortedInput::read_source(const InputSource& source) {
     return batches.add({.line = line, .number = count_++}, *value);
   };
   WEIR_TRY_ASSIGN(const std::vector<std::string> paths,
-                  cli::input_paths(source.file.path, notices_));
+                  paths_.try_emplace(name, notices_).first->second.add(source.file.path));
   for (const std::string& path : paths) {
     files_.push_back(path == "-" ? "stdin" : cli::escaped(path));
     previous_time_ = kNoTimestamp;
-    Status read = read_file_records(path, type, source.file.format, notices_, queue);
-    WEIR_TRY(as_rejected_input(batches.finish()));  // its lines precede that of the reader's error
+    Status read = cli::read_file_records(path, type, source.file.format, notices_, queue);
+    WEIR_TRY(
+        cli::as_rejected_input(batches.finish()));  // its lines precede that of the reader's error
     WEIR_TRY(std::move(read));
   }
   return {};
@@ -151,7 +162,11 @@ Status SortedInput::skip(const Error& problem, std::uint64_t line) {
 // A record that the error policies let pass stays after its predecessor. The application skips it,
 // counts it and writes its dead letter.
 Result<Timestamp> SortedInput::time_of(const Target& target, const Result<Timestamp>& time) {
-  if (!time.ok() && time.error().code() == Errc::kHandlerThrew) {
+  target.totals.readable +=
+      time.ok() && (*time >= 0 || policies_.invalid_timestamp != InvalidTimestamp::kSkip) ? 1U : 0U;
+  if (!time.ok() && internal::is_skipped_line(time.error())) {
+    ++target.totals.irrelevant;
+  } else if (!time.ok() && time.error().code() == Errc::kHandlerThrew) {
     if (policies_.processing == ErrorResponse::kFail) {
       return Error(Errc::kHandlerThrew,
                    fmt::format("the timestamp function failed: {}; to skip such records, pass "
@@ -182,6 +197,22 @@ Status SortedInput::add(const Target& target, const InputLine& line, std::string
   const Timestamp time = target.keeps_order ? kNoTimestamp : event_time;
   is_sorted_ = is_sorted_ && time >= std::exchange(latest_time_, time);
   return records_.append({key_of(line), value, timestamp_of(line), {}}, time);
+}
+
+// An error policy is meant for some bad lines, not for a wrong format.
+Status SortedInput::check_readable(const std::string& topic) const {
+  const Totals& totals = totals_.at(topic);
+  if (totals.readable == 0 && totals.lines > totals.irrelevant) {
+    return Error(Errc::kInvalidRecord,
+                 fmt::format("no record of topic {} could be read; run without the error policy to "
+                             "see the first cause, and correct the file's options or the type",
+                             topic));
+  }
+  if (totals.readable == 0 && totals.lines > 0) {
+    notices_.warn(fmt::format(
+        "the parser skipped every line of topic {}; check that it fits the file", topic));
+  }
+  return {};
 }
 
 // An integer member has no unit that the reader could check.

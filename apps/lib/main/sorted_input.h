@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/notices.h"
 #include "apps/lib/main/line_batches.h"
 #include "apps/lib/main/spool.h"
@@ -61,6 +62,9 @@ class SortedInput {
   struct Totals {
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
+    std::uint64_t lines = 0;
+    std::uint64_t readable = 0;    // of the lines
+    std::uint64_t irrelevant = 0;  // of the lines: the parser returned kSkip
     bool has_keys = false;
     Timestamp earliest = INT64_MAX;  // of a topic with payload time
     Timestamp latest = kNoTimestamp;
@@ -94,6 +98,7 @@ class SortedInput {
   Result<Timestamp> time_of(const Target& target, const Result<Timestamp>& time);
   Status drain_as_written(const Visitor& visit);
   void note_origin(std::uint64_t line);
+  Status check_readable(const std::string& topic) const;
   Status check_times(const std::string& topic, const FileFormat& format) const;
 
   internal::UserTopics topics_;
@@ -105,6 +110,7 @@ class SortedInput {
   Spool records_;                                   // in the order of the files
   std::map<Offset, const std::string*> topics_at_;  // by the offset of the first record
   std::map<std::string, Totals> totals_;
+  std::map<std::string, cli::InputPaths> paths_;  // by topic
   std::vector<std::string> files_;
   std::map<std::int64_t, Origin> origins_;  // by the number of the first record
   std::int64_t count_ = 0;

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cmath>
+#include <cstdlib>
 #include <functional>
 #include <iostream>
 #include <map>
@@ -58,6 +59,14 @@ struct Fill {
 WEIR_JSON(Fill, price, fee, at)
 WEIR_JSON_NAME(Fill, fee, "Fee, <%20>")
 WEIR_JSON_NAME(Fill, at, "2nd time")
+
+struct Cells {
+  std::optional<char> side;
+  std::optional<std::int8_t> level;
+  std::optional<weir::Decimal<6>> rate;
+  std::optional<Limit> limit;
+};
+WEIR_JSON(Cells, side, level, rate, limit)
 
 struct Hit {
   Text path;
@@ -298,6 +307,16 @@ void forms(weir::StreamBuilder& builder) {
   builder.from(weir::Topic<Text, Forms>{"in"}).to(weir::Topic<Text, Forms>{"out"});
 }
 
+void cells(weir::StreamBuilder& builder) {
+  builder.from(weir::Topic<Text, Cells>{"in"}).to(weir::Topic<Text, Cells>{"out"});
+}
+
+void exits(weir::StreamBuilder& builder) {
+  builder.from(weir::Topic<Text, Text>{"in"}).for_each([](const Text& /*line*/) {
+    std::exit(7);  // NOLINT(concurrency-mt-unsafe): the subject of the test
+  });
+}
+
 void ticks(weir::StreamBuilder& builder) {
   builder.from(weir::Topic<Text, Tick>{"in"}, &Tick::at)
       .map_values([](const Tick& tick) { return std::to_string(tick.at); })
@@ -317,6 +336,9 @@ void prices(weir::StreamBuilder& builder) {
 
 // "[15/Mar/2026:16:00:00 +0100] /cart"
 weir::Result<Hit> parse_hit(std::string_view line) {
+  if (line.starts_with("***")) {
+    return weir::kSkip;
+  }
   const std::size_t end = line.find("] ");
   if (!line.starts_with('[') || end == std::string_view::npos) {
     return weir::Error(weir::Errc::kInvalidArgument, "it has no time");
@@ -374,6 +396,8 @@ int main(int argc, char** argv) {
       {"naive-alarms", [](weir::StreamBuilder& builder) { jobs::alarms(builder, false); }},
       {"batches", jobs::batches},
       {"forms", jobs::forms},
+      {"cells", jobs::cells},
+      {"exits", jobs::exits},
       {"ticks", jobs::ticks},
       {"fills", jobs::fills},
       {"prices", jobs::prices},

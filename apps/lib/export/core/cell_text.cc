@@ -1,6 +1,6 @@
 #include "apps/lib/export/core/cell_text.h"
 
-#include "apps/lib/input/json/json_splitter.h"
+#include "apps/lib/input/json/formula.h"
 
 #include <weir/runtime/json_text.h>
 
@@ -9,32 +9,39 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <strings.h>
 
 namespace weir::exporting {
 namespace {
-
-// Leading apostrophes are passed over so that a reader can remove the one that is added.
-bool looks_like_formula(std::string_view text) {
-  if (json_number_size(text) == text.size()) {
-    return false;
-  }
-  text.remove_prefix(std::min(text.find_first_not_of("' "), text.size()));
-  // The last four are the full-width forms, which spreadsheets accept in East Asian locales.
-  constexpr std::string_view kStarts[] = {"=",  "+",      "-",      "@",      "\t",    "\r",
-                                          "\n", "\uFF1D", "\uFF0B", "\uFF0D", "\uFF20"};
-  return std::ranges::any_of(kStarts, [&](std::string_view one) { return text.starts_with(one); });
-}
 
 // Semicolons and tabs are separators in some locales.
 bool needs_csv_quotes(char byte) {
   return byte == ',' || byte == '"' || byte == ';' || static_cast<unsigned char>(byte) < 0x20;
 }
 
+// Readers drop these unless they are quoted.
+bool has_outer_blanks(std::string_view text) {
+  return text.starts_with(' ') || text.ends_with(' ') || text.starts_with("\uFEFF");
+}
+
+// Which texts with digits are numbers or dates depends on the locale.
+bool spreadsheet_may_convert(const std::string& text) {
+  constexpr std::size_t kLiteralBytesMax = 255;  // in a formula of Excel
+  return text.size() <= kLiteralBytesMax && text.find_first_of("\"\r\n") == std::string::npos &&
+         (text.empty() || text.find_first_of("0123456789") != std::string::npos ||
+          ::strcasecmp(text.c_str(), "true") == 0 || ::strcasecmp(text.c_str(), "false") == 0);
+}
+
 }  // namespace
 
-void append_csv_text(std::string_view text, std::string& out) {
-  const bool is_formula = looks_like_formula(text);
-  if (!is_formula && !text.empty() && std::ranges::none_of(text, needs_csv_quotes)) {
+void append_csv_text(std::string_view text, std::string& out, CsvText form) {
+  if (form == CsvText::kSpreadsheet && spreadsheet_may_convert(std::string(text))) {
+    out.append(R"("="")").append(text).append(R"(""")");
+    return;
+  }
+  const bool is_formula = form != CsvText::kPlain && looks_like_formula(text);
+  if (form == CsvText::kGuarded && !is_formula && !text.empty() && !has_outer_blanks(text) &&
+      std::ranges::none_of(text, needs_csv_quotes)) {
     out += text;
     return;
   }

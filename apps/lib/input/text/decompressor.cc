@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <bzlib.h>
 #include <lzma.h>
+#include <strings.h>
 #include <zlib.h>
 #include <zstd.h>
 
@@ -54,7 +56,12 @@ class ZstdDecompressor final : public Decompressor {
   const char* name() const override { return "zstd"; }
 
  private:
-  bool begin_stream() override { return context_ != nullptr; }
+  bool begin_stream() override {
+    const int bits = std::min(std::countr_zero(std::bit_floor(window_bytes())),
+                              ::ZSTD_dParam_getBounds(ZSTD_d_windowLogMax).upperBound);
+    return context_ != nullptr &&
+           ::ZSTD_isError(::ZSTD_DCtx_setParameter(context_, ZSTD_d_windowLogMax, bits)) == 0;
+  }
   Step step(std::string_view& input, std::span<char>& output) override {
     ZSTD_inBuffer in{input.data(), input.size(), 0};
     ZSTD_outBuffer out{output.data(), output.size(), 0};
@@ -77,8 +84,8 @@ class XzDecompressor final : public Decompressor {
 
  private:
   bool begin_stream() override {
-    constexpr std::uint64_t kMemoryBytesMax = 129U << 20U;
-    return ::lzma_stream_decoder(&stream_, kMemoryBytesMax, 0) == LZMA_OK;
+    constexpr std::uint64_t kStateBytes = 1U << 20U;
+    return ::lzma_stream_decoder(&stream_, window_bytes() + kStateBytes, 0) == LZMA_OK;
   }
   Step step(std::string_view& input, std::span<char>& output) override {
     const lzma_ret code =
@@ -120,11 +127,13 @@ std::unique_ptr<Decompressor> make_decompressor() {
 }
 
 struct CompressionSignature {
-  std::string_view bytes;  // '?' stands for any byte
+  std::string_view bytes;  // '?' stands for any byte, and '#' for 0x50 to 0x5F
   std::unique_ptr<Decompressor> (*make)();
 
   bool agrees_with(std::string_view head) const {
-    const auto agree = [](char wanted, char byte) { return wanted == '?' || wanted == byte; };
+    const auto agree = [](char wanted, char byte) {
+      return wanted == '#' ? byte >= 'P' && byte <= '_' : wanted == '?' || wanted == byte;
+    };
     return std::ranges::equal(bytes.substr(0, head.size()), head.substr(0, bytes.size()), agree);
   }
 };
@@ -132,7 +141,7 @@ struct CompressionSignature {
 constexpr std::array<CompressionSignature, 6> kCompressionSignatures{{
     {"\x1F\x8B\x08", make_decompressor<GzipDecompressor>},
     {"\x28\xB5\x2F\xFD", make_decompressor<ZstdDecompressor>},
-    {"P*M\x18", make_decompressor<ZstdDecompressor>},  // pzstd starts with a skippable frame
+    {"#*M\x18", make_decompressor<ZstdDecompressor>},  // a skippable frame
     {"\xFD\x37zXZ", make_decompressor<XzDecompressor>},
     {"BZh?1AY&SY", make_decompressor<Bzip2Decompressor>},
     {"BZh?\x17rE8P\x90", make_decompressor<Bzip2Decompressor>},  // an empty file
@@ -140,16 +149,30 @@ constexpr std::array<CompressionSignature, 6> kCompressionSignatures{{
 
 }  // namespace
 
+std::string_view without_compression_extension(std::string_view path) {
+  const std::size_t dot = std::min(path.rfind('.'), path.size());
+  const std::string extension(path.substr(dot));
+  for (const char* const known : {".gz", ".zst", ".xz", ".bz2"}) {
+    if (::strcasecmp(extension.c_str(), known) == 0) {
+      return path.substr(0, dot);
+    }
+  }
+  return path;
+}
+
 bool Decompressor::needs_more(std::string_view head) {
   return std::ranges::any_of(kCompressionSignatures, [head](const CompressionSignature& kind) {
     return head.size() < kind.bytes.size() && kind.agrees_with(head);
   });
 }
 
-std::unique_ptr<Decompressor> Decompressor::detect(std::string_view head) {
+std::unique_ptr<Decompressor> Decompressor::detect(std::string_view head,
+                                                   std::uint32_t window_mib) {
   for (const CompressionSignature& kind : kCompressionSignatures) {
     if (head.size() >= kind.bytes.size() && kind.agrees_with(head)) {
-      return kind.make();
+      std::unique_ptr<Decompressor> found = kind.make();
+      found->window_mib_ = window_mib;
+      return found;
     }
   }
   return nullptr;
@@ -166,10 +189,11 @@ Result<std::size_t> Decompressor::read(std::string_view& input, std::span<char> 
     }
     const Step done = is_in_stream_ || begin_stream() ? step(input, output) : Step::kFails;
     if (done == Step::kFails) {
-      return Error(Errc::kInvalidRecord,
-                   fmt::format("its {0} data is damaged, or needs more than 128 MiB of memory; "
-                               "decompress it with {0} -dc, which tells the cause",
-                               name()));
+      return Error(
+          Errc::kInvalidRecord,
+          fmt::format("its {0} data is damaged, or needs more than {1} MiB of memory; "
+                      "{0} -t tells which: copy the file again, or raise --decompression-mib",
+                      name(), window_mib_));
     }
     is_in_stream_ = done == Step::kContinues;
   } while (!input.empty() && !output.empty());

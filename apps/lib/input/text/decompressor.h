@@ -3,6 +3,7 @@
 #include <weir/runtime/result.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -11,13 +12,16 @@ namespace weir::cli {
 
 // Decompresses gzip, zstd, xz or bzip2, including several streams that follow each other.
 //
-// Bounds: refuses data that needs a window of more than 128 MiB. Threading: confined to its owner.
+// Bounds: refuses data that needs a window above its limit. Threading: confined to its owner.
 class Decompressor {
  public:
+  static constexpr std::uint32_t kUsualWindowMib = 128;
+
   // Whether more bytes are needed to tell if an input that starts with `head` is compressed.
   static bool needs_more(std::string_view head);
   // Null unless `head` starts like a compressed file.
-  static std::unique_ptr<Decompressor> detect(std::string_view head);
+  static std::unique_ptr<Decompressor> detect(std::string_view head,
+                                              std::uint32_t window_mib = kUsualWindowMib);
 
   Decompressor() = default;
   Decompressor(const Decompressor&) = delete;
@@ -33,12 +37,17 @@ class Decompressor {
 
  protected:
   enum class Step { kContinues, kStreamEnds, kFails };
+  std::uint64_t window_bytes() const { return std::uint64_t{window_mib_} << 20U; }
   virtual bool begin_stream() = 0;
   // Removes what it has used from the front of both.
   virtual Step step(std::string_view& input, std::span<char>& output) = 0;
 
  private:
   bool is_in_stream_ = false;
+  std::uint32_t window_mib_ = kUsualWindowMib;
 };
+
+// Removes an extension such as ".gz", in either case.
+std::string_view without_compression_extension(std::string_view path);
 
 }  // namespace weir::cli

@@ -103,6 +103,14 @@ Status InputFile::rewind() {
                      fmt::format("{}: cannot seek to the start: {}", name_, errno_text()));
 }
 
+Status InputFile::verify() {
+  for (bool has_more = true; has_more;) {
+    WEIR_TRY_ASSIGN(const std::string_view content, read());
+    has_more = decompressor_ != nullptr && !content.empty();
+  }
+  return rewind();
+}
+
 Result<bool> InputFile::wait(int timeout_ms, bool for_input) const {
   pollfd waits[] = {{stop_event_, POLLIN, 0}, {descriptor_, POLLIN, 0}};
   while (::poll(waits, for_input ? 2 : 1, timeout_ms) < 0) {
@@ -148,7 +156,14 @@ Result<std::string_view> InputFile::read_head() {
     has_more = !more.empty();
   }
   is_detected_ = true;
-  decompressor_ = Decompressor::detect(head_);
+  decompressor_ = Decompressor::detect(head_, window_mib_);
+  if (decompressor_ == nullptr && without_compression_extension(name_) != name_ &&
+      !wait_for_stop(0)) {
+    return Error(Errc::kInvalidRecord,
+                 fmt::format("{}: it is named like a compressed file, but is {}", name_,
+                             head_.empty() ? "empty; copy the file again"
+                                           : "not compressed; copy the file again, or rename it"));
+  }
   return std::string_view(head_);
 }
 

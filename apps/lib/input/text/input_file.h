@@ -13,7 +13,7 @@
 namespace weir::cli {
 
 // A file, or stdin, that is read in chunks until its end or until stop(). A compressed one is
-// decompressed, whatever its name.
+// decompressed, whatever its name, and one that is only named so is refused.
 //
 // Threading: read() on one thread; stop() from any.
 class InputFile {
@@ -39,6 +39,11 @@ class InputFile {
   Result<std::string_view> peek();
   // Turns decompression off. Call it before read().
   void keep_compression() { is_detected_ = true; }
+  // Call it before read().
+  void limit_window(std::uint32_t mib) { window_mib_ = mib; }
+  // Reads a compressed file up to its last checksum, and rewinds it. Call it before read().
+  // Requires: can_rewind(). Errors: as read().
+  Status verify();
   // How many bytes of the file itself have been used.
   std::uint64_t position() const { return position_ - compressed_.size(); }
   // Whether the last read() met the end; false when stop() came before it, so that what was read
@@ -73,6 +78,7 @@ class InputFile {
   bool at_end_ = false;
   bool is_detected_ = false;
   bool may_have_output_ = false;  // the decompressor filled its last chunk
+  std::uint32_t window_mib_ = Decompressor::kUsualWindowMib;
   std::uint64_t position_ = 0;
   std::string buffer_;
   std::string head_;

@@ -58,6 +58,9 @@ std::string signature_problem(std::string_view head) {
   constexpr std::string_view kDocument =
       "an office document or a ZIP archive; export it as CSV or text, or read it through a pipe "
       "from unzip -p";
+  constexpr std::string_view kParquet =
+      "a Parquet file; give - as the file, and read it through a pipe from: "
+      R"sh(duckdb -c "COPY (FROM read_parquet('FILE')) TO '/dev/stdout' (FORMAT json)")sh";
   constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kSignatures{
       {{"PK\x03\x04", kDocument},
        {"\xD0\xCF\x11\xE0", kDocument},
@@ -65,7 +68,7 @@ std::string signature_problem(std::string_view head) {
        {"Rar!\x1A", kArchive},
        {"\x04\x22\x4D\x18", "compressed with LZ4; read it through a pipe from lz4 -dc"},
        {"\x1F\x9D", "compressed with compress; read it through a pipe from zcat"},
-       {"PAR1\x15", "a Parquet file; export it as CSV or JSON Lines"},
+       {"PAR1\x15", kParquet},
        {"Obj\x01", "an Avro container file; export it as JSON Lines"},
        {"%PDF-", "a PDF document; export it as CSV or text"}}};
   for (const auto& [signature, problem] : kSignatures) {
@@ -112,6 +115,19 @@ std::size_t code_unit_bytes(const std::string& encoding) {
 }
 
 }  // namespace
+
+Status check_encoding(std::string_view text, const std::string& encoding) {
+  if (is_utf8(text) &&
+      (encoding.empty() || text.find(kReplacementCharacter) == std::string_view::npos)) {
+    return {};
+  }
+  constexpr std::size_t kShownBytesMax = 200;
+  return Error(
+      Errc::kInvalidArgument,
+      fmt::format("'{}' is not {} text; name the file's encoding, as in --encoding "
+                  "windows-1252",
+                  escaped(text.substr(0, kShownBytesMax)), encoding.empty() ? "UTF-8" : encoding));
+}
 
 void TextDecoder::Close::operator()(void* converter) const {
   ::iconv_close(converter);

@@ -13,6 +13,21 @@ inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 // The encoding that turns off every conversion and check.
 inline constexpr std::string_view kBinaryEncoding = "binary";
 
+// Whether a line starts with `prefix`, after any spaces. Without a prefix, there are no comments.
+inline bool is_comment(std::string_view line, std::string_view prefix) {
+  if (prefix.empty()) {
+    return false;
+  }
+  line.remove_prefix(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  while (line.starts_with(' ') && !line.starts_with(prefix)) {
+    line.remove_prefix(1);
+  }
+  return line.starts_with(prefix);
+}
+
+// Checks a text that a TextDecoder for `encoding` has returned. Errors: kInvalidArgument.
+Status check_encoding(std::string_view text, const std::string& encoding);
+
 // Converts chunks of text to UTF-8. A byte order mark is converted like any other character.
 // Invalid sequences become U+FFFD. Threading: confined to its owner.
 class TextDecoder {

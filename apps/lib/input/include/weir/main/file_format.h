@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,12 @@ struct FileFormat {
   std::string time_zone = {};     ///< The zone of times without an offset, such as `Europe/Berlin`.
   std::string time_unit = {};     ///< Of times in digits: `s`, `ms`, `us`, `ns` or `spreadsheet`.
   std::vector<std::string> null_markers = {};  ///< Texts that stand for a missing value.
+  std::vector<std::string> columns = {};  ///< The names of the columns of CSV without a header.
+  std::string quote = {};    ///< `none` or `rfc4180`; both keep each field of CSV as it is.
+  std::string comment = {};  ///< The start of the lines that are skipped, such as `#`.
+  std::string records = {};  ///< A JSON Pointer to the array of records, such as `/features`.
+  std::string round = {};  ///< For decimals with too many places: `half-even`, `half-up` or `down`.
+  std::uint32_t decompression_mib = 0;  ///< The largest window of zstd and xz; 128 by default.
 };
 
 }  // namespace weir
