@@ -42,7 +42,8 @@ bool has_rank_column(const ResultForm& form) {
 
 }  // namespace
 
-CsvResults::CsvResults(ResultForms forms) : topics_(std::move(forms)) {
+CsvResults::CsvResults(ResultForms forms, exporting::CsvText text_form)
+    : topics_(std::move(forms)), text_form_(text_form) {
   if (topics_.size() > 1) {
     column_of("topic");
   }
@@ -76,13 +77,14 @@ std::size_t CsvResults::column_of(const std::string& name) {
   return column->second;
 }
 
-Status CsvResults::set_cell(const std::string& name, std::string_view text) {
+Status CsvResults::set_cell(const std::string& name, std::string_view text,
+                            exporting::CsvText form) {
   if (text.find('\0') != std::string_view::npos) {
     return exporting::column_error(name, "CSV cannot hold a NUL character; use -o json");
   }
   const std::size_t column = column_of(name);
   cells_[column].clear();
-  exporting::append_csv_text(text, cells_[column]);
+  exporting::append_csv_text(text, cells_[column], form);
   return {};
 }
 
@@ -110,7 +112,10 @@ Status CsvResults::set_field(const std::string& name, std::string_view layout,
           column, fmt::format("CSV has at most {} columns; use -o json", kResultColumnsMax));
     }
     const ExportValue& value = parts[i].value;
-    WEIR_TRY(value.kind == ExportValue::Kind::kNull ? Status() : set_cell(column, value.text));
+    const auto form =
+        value.kind == ExportValue::Kind::kString ? text_form_ : exporting::CsvText::kGuarded;
+    WEIR_TRY(value.kind == ExportValue::Kind::kNull ? Status()
+                                                    : set_cell(column, value.text, form));
   }
   return {};
 }

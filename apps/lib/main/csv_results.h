@@ -2,6 +2,7 @@
 
 #include "apps/cli/output.h"
 #include "apps/cli/sorted_rows.h"
+#include "apps/lib/export/core/cell_text.h"
 #include "apps/lib/main/result_form.h"
 
 #include <weir/main.h>
@@ -21,7 +22,7 @@ namespace weir::main_program {
 class CsvResults {
  public:
   // With several topics, the first column names the topic.
-  explicit CsvResults(ResultForms forms);
+  CsvResults(ResultForms forms, exporting::CsvText text_form);
 
   // Requires: the topic has a form. Errors: kInvalidRecord; those of cli::SortedRows.
   Status add(const std::string& topic, const FileRun::Output& record);
@@ -31,13 +32,15 @@ class CsvResults {
   Status set_key(const ResultForm& form, ByteView bytes);
   Status set_value(const ResultForm& form, const std::string& bytes);
   Status set_field(const std::string& name, std::string_view layout, std::string_view json);
-  Status set_cell(const std::string& name, std::string_view text);
+  Status set_cell(const std::string& name, std::string_view text,
+                  exporting::CsvText form = exporting::CsvText::kGuarded);
   std::size_t column_of(const std::string& name);
 
   ResultForms topics_;
   std::map<std::string, std::size_t> columns_;
   std::size_t fixed_columns_ = 0;  // those before the values
   std::string header_;
+  exporting::CsvText text_form_;
   std::vector<std::string> cells_;  // of the current row
   cli::SortedRows rows_;
   std::uint64_t row_count_ = 0;

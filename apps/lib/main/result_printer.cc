@@ -53,8 +53,8 @@ Status print_results(OrderedRun& run, const ResultForms& forms, cli::Format form
   return {};
 }
 
-Status print_csv_results(OrderedRun& run, const ResultForms& forms) {
-  CsvResults table(forms);
+Status print_csv_results(OrderedRun& run, const ResultForms& forms, exporting::CsvText text) {
+  CsvResults table(forms, text);
   for (auto& entry : run.outputs) {
     Status added;
     WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
@@ -188,7 +188,7 @@ Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) cons
   for (const auto& [name, output] : run.outputs) {
     forms.emplace(name, form_of(name, output.topic(), topology, run.selection));
   }
-  WEIR_TRY(files_.prints_csv ? print_csv_results(run, forms)
+  WEIR_TRY(files_.prints_csv ? print_csv_results(run, forms, files_.csv_text)
                              : print_results(run, forms, common_.format));
   if (const std::string range = range_text(run.selection.times);
       !range.empty() &&
