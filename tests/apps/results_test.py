@@ -67,6 +67,17 @@ class PrintedCsv(ResultsCase):
             self.assertEqual(header, ["key", "window_start", "window_end", "cents", "value.key"])
             self.assertEqual(sorted(rows), daily_totals(random_sales(), zone))
 
+    def test_one_series_of_shifted_days_has_no_key_column(self):
+        first, second, third = (f"2026-03-0{day}T17:00:00-05:00" for day in (1, 2, 3))
+        self.assertEqual(self.table("trading-days", SALES),
+                         [["window_start", "window_end", "value"], [first, second, "2"], [second, third, "1"]])
+        self.assertEqual(self.job("trading-days", SALES, "--readable", "--read").decode(), f"{first}\t2\n{second}\t1\n")
+
+    def test_a_window_on_invented_times_is_reported(self):
+        for arguments in (["--read"], ["--finish", "--load"]):
+            self.job("untimed", SALES, *arguments)
+            self.assertIn("store 'hours' uses event time, but the rows of topic in have none", self.stderr)
+
     def test_integer_keys_sessions_and_no_results(self):
         header = ["key", "window_start", "window_end", "value"]
         self.assertEqual(self.table("hours", SALES), [header, *HOURS])

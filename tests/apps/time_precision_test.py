@@ -119,6 +119,11 @@ class Files(FileCase):
             bar = json.loads(self.run_program("price_bars", "--read", "-", "-o", "json", *options, stdin=rows))["value"]
             self.assertEqual((bar["open"], bar["close"], self.stderr), (1, 2, ""))
 
+    def test_a_range_of_time_takes_whole_milliseconds(self):
+        self.run_program("price_bars", "--read", "-", "--to-time", "2026-03-02T08:00:00.001000+01:00")
+        self.assert_fails(2, "whole milliseconds", program="price_bars",
+                          arguments=("--read", "-", "--to-time", "2026-03-02T08:00:00.0005Z"))
+
     def test_load_sorts_by_the_full_time(self):
         rows = f"symbol,price,at\nX,3,{START + 3}\nX,1,{START + 1}\nX,2,{START + 2}\n".encode()
         self.run_program("quoted_trades", "--load", "trades=" + self.file("t.csv", rows), "--key", "trades=symbol",

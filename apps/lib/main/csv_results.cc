@@ -53,7 +53,7 @@ CsvResults::CsvResults(ResultForms forms, exporting::CsvText text_form)
     for (std::size_t i = 1; i <= elements; ++i) {
       column_of(fmt::format("key_{}", i));
     }
-    if (elements == 0) {
+    if (elements == 0 && keys.has_key_column()) {
       column_of("key");
     }
     if (keys.has_windows()) {
@@ -136,9 +136,11 @@ Status CsvResults::set_key(const ResultForm& form, ByteView bytes) {
   const std::optional<internal::OutputKeys::Window> window = form.keys().split(bytes);
   const std::string& layout = form.keys().layout();
   const ByteView key = window.has_value() ? window->key : bytes;
-  WEIR_TRY(set_field(
-      "key", layout,
-      is_shown_as_stored(form, layout, key) ? std::string(key) : form.plain_key_json(key)));
+  if (form.keys().has_key_column()) {
+    WEIR_TRY(set_field(
+        "key", layout,
+        is_shown_as_stored(form, layout, key) ? std::string(key) : form.plain_key_json(key)));
+  }
   if (!window.has_value()) {
     return {};
   }

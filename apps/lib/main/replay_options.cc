@@ -14,6 +14,13 @@ namespace {
 // An unknown zone is reported with the files.
 Result<Timestamp> parse_bound(const std::string& text, const std::string& zone_name) {
   WEIR_TRY_ASSIGN(const Timestamp time, cli::parse_time(text));
+  // Results are selected by their timestamps, so further digits would be ignored.
+  if (const std::size_t mark = text.find_first_of(".,");
+      mark != std::string::npos &&
+      text.find_first_of("123456789", mark + 4) < text.find_first_not_of("0123456789", mark + 1)) {
+    return Error(Errc::kInvalidArgument,
+                 "the time is finer than a timestamp; use whole milliseconds");
+  }
   const bool is_local =
       !zone_name.empty() && text.find('-') != std::string::npos && !cli::states_time_zone(text, "");
   const std::optional<internal::TimeZone> zone =

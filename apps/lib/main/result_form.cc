@@ -23,9 +23,9 @@ std::string ResultForm::key_json(const std::optional<std::string>& bytes) const 
   if (!window.has_value()) {
     return keys_.has_windows() ? state::value_json("bytes", *bytes) : plain_key_json(*bytes);
   }
-  const std::string key = plain_key_json(window->key);
-  return keys_.has_sessions() ? fmt::format(R"([{},"{}","{}"])", key, window->start, window->end)
-                              : fmt::format(R"([{},"{}"])", key, window->start);
+  const std::string key = keys_.has_key_column() ? plain_key_json(window->key) + "," : "";
+  return keys_.has_sessions() ? fmt::format(R"([{}"{}","{}"])", key, window->start, window->end)
+                              : fmt::format(R"([{}"{}"])", key, window->start);
 }
 
 std::string ResultForm::plain_key_json(ByteView bytes) const {

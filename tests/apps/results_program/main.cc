@@ -76,6 +76,12 @@ void add_hours(const weir::Stream<Text, Sale>& sales) {
       .to(weir::Topic<weir::Windowed<std::int32_t>, std::int64_t>{"out"});
 }
 
+void add_trading_days(const weir::Stream<Text, Sale>& sales) {
+  const auto days =
+      weir::TimeWindows::calendar(weir::CalendarUnit::kDay, "America/New_York", weir::kNoGrace);
+  sales.windowed_by(days.starting_at(std::chrono::hours(17))).count("days").to("out");
+}
+
 void add_busiest(const weir::Stream<Text, Sale>& sales) {
   sales.group_by(&Sale::shop)
       .windowed_by(weir::TimeWindows::tumbling(std::chrono::hours(24), weir::kNoGrace))
@@ -117,9 +123,12 @@ void add_ten_stores(const weir::Stream<Text, Sale>& sales) {
 int main(int argc, char** argv) {
   namespace jobs = results_program;
   weir::StreamBuilder builder;
-  const auto sales = builder.from(weir::Topic<jobs::Text, jobs::Sale>{"in"}, &jobs::Sale::at);
   const std::string job = argv[1];
-  if (job == "hours") {
+  const weir::Topic<jobs::Text, jobs::Sale> input{"in"};
+  const auto sales = job == "untimed" ? builder.from(input) : builder.from(input, &jobs::Sale::at);
+  if (job == "trading-days") {
+    jobs::add_trading_days(sales);
+  } else if (job == "hours" || job == "untimed") {
     jobs::add_hours(sales);
   } else if (job == "busiest") {
     jobs::add_busiest(sales);

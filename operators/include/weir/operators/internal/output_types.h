@@ -68,6 +68,8 @@ class OutputKeys {
   explicit OutputKeys(const OutputType& type);
 
   bool has_windows() const { return times_ > 0; }
+  // False for the one series of Stream::windowed_by().
+  bool has_key_column() const { return !has_windows() || layout() != "no_key"; }
   bool has_sessions() const { return times_ == 2; }
   // Of the key without its window.
   const std::string& layout() const { return layout_; }
