@@ -129,12 +129,14 @@ void print_text_record(Output& out, const RecordFormat& text, const TopicPartiti
   }
   if (text.print_key) {
     const auto window = window_of(text, record);
-    write_field(window ? NullableBytes(window->key) : record.key, text.key_format, decoded.key);
+    if (!window || text.windowed_keys->has_key_column()) {
+      write_field(window ? NullableBytes(window->key) : record.key, text.key_format, decoded.key);
+      out.write(text.separator);
+    }
     if (window) {
-      out.write(fmt::format("{0}{1}{0}{2}", text.separator, window->start,
+      out.write(fmt::format("{1}{0}{2}{0}", text.separator, window->start,
                             window->end.empty() ? "null" : window->end));
     }
-    out.write(text.separator);
   }
   write_field(record.value, text.value_format, decoded.value);
   out.write("\n");
