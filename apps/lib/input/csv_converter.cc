@@ -30,6 +30,14 @@ const SchemaField* find_schema_field(const SchemaLayout& layout, std::string_vie
   return found == layout.fields.end() ? nullptr : &*found;
 }
 
+// Unless they are to be rounded, a schema's validator refuses surplus places.
+std::optional<int> checked_scale(const SchemaField& field, const SchemaLayout& layout,
+                                 const FileFormat& format) {
+  const bool is_checked =
+      field.type == SchemaField::Type::kDecimal && (layout.is_struct || !format.round.empty());
+  return is_checked ? std::optional(field.scale) : std::nullopt;
+}
+
 bool is_total_row(const CsvRecordView& record) {
   const auto filled =
       std::ranges::find_if(record.fields, [](std::string_view cell) { return !cell.empty(); });
@@ -169,10 +177,7 @@ CsvConverter::Member CsvConverter::member_for(std::size_t index, std::string_vie
                       : CsvColumn::of_member(field->type, unit == layout.time_units.end()
                                                               ? std::nullopt
                                                               : std::optional(unit->second));
-  if (field->type == SchemaField::Type::kDecimal &&
-      (layout.is_struct || !options_.format.round.empty())) {
-    member.scale = field->scale;
-  }
+  member.scale = checked_scale(*field, layout, options_.format);
   if (layout.byte_members.contains(field->name)) {
     member.characters.emplace();
   }

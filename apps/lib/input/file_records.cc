@@ -145,7 +145,7 @@ class FileRecords {
     return options;
   }
 
-  [[gnu::flatten]] Status read_lines(const TakeValue& take) {
+  Status read_lines(const TakeValue& take) {
     LineInput reader(file_, format_, line_options(), notices_);
     WEIR_TRY(reader.open());
     JsonMembers members(document_, times_, format_, notices_);
