@@ -6,9 +6,12 @@
 #include "apps/word_count/text_feeder.h"
 #include "apps/word_count/word_table.h"
 
+#include <weir/runtime/internal/cgroup_limits.h>
+
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <thread>
 
 namespace weir::word_count {
@@ -23,7 +26,8 @@ std::int64_t default_threads(const cli::StreamOptions& options) {
   if (!options.until_end || options.common.is_cluster() || options.common.node.is_set()) {
     return 1;
   }
-  const std::int64_t cores = std::thread::hardware_concurrency();
+  const auto cores = static_cast<std::int64_t>(std::ceil(
+      internal::processors_within_quota(posix_file_system(), std::thread::hardware_concurrency())));
   return std::max<std::int64_t>(1,
                                 std::min(cores, std::int64_t{2} * options.partitions.value_or(1)));
 }

@@ -1,4 +1,4 @@
-#include "runtime/io/cgroup_limits.h"
+#include <weir/runtime/internal/cgroup_limits.h>
 
 #include <algorithm>
 #include <limits>

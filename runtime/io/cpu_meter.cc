@@ -1,6 +1,5 @@
-#include "runtime/io/cgroup_limits.h"
-
 #include <weir/runtime/cpu_meter.h>
+#include <weir/runtime/internal/cgroup_limits.h>
 
 #include <algorithm>
 #include <chrono>

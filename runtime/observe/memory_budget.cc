@@ -1,5 +1,4 @@
-#include "runtime/io/cgroup_limits.h"
-
+#include <weir/runtime/internal/cgroup_limits.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
 #include <weir/runtime/memory_origin.h>

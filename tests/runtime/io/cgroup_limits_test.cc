@@ -1,5 +1,4 @@
-#include "runtime/io/cgroup_limits.h"
-
+#include <weir/runtime/internal/cgroup_limits.h>
 #include <weir/runtime/testing/memory_file_system.h>
 
 #include <gtest/gtest.h>
