@@ -77,10 +77,11 @@ Status check_format(const FileFormat& format) {
     return Error(Errc::kInvalidArgument,
                  "--records takes a JSON Pointer such as /features, or / for the whole document");
   }
-  if (!format.records.empty() && (!format.columns.empty() || format.input_format == "csv")) {
+  if (!format.records.empty() && format.input_format == "csv") {
     return Error(Errc::kInvalidArgument, "--records applies to JSON; omit it for CSV");
   }
-  if (!format.columns.empty() && !format.input_format.empty() && format.input_format != "csv") {
+  if (!format.columns.empty() && format.records.empty() && !format.input_format.empty() &&
+      format.input_format != "csv") {
     return Error(Errc::kInvalidArgument, "--columns applies to CSV; omit it or --input-format");
   }
   if (format.delimiter.size() > 1 || format.delimiter.find_first_of("\"\r\n") == 0) {

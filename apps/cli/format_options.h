@@ -16,7 +16,8 @@ namespace weir::cli {
 // meaning depends on the command, and returns them.
 std::vector<CLI::Option*> add_format_options(CLI::App& command, FileFormat& format);
 
-inline constexpr const char* kColumnsHelp = "Names of the columns of CSV that has no header";
+inline constexpr const char* kColumnsHelp =
+    "Names of the columns of CSV without a header, or of arrays under --records";
 inline constexpr const char* kRecordsHelp =
     "Array of records in a JSON document, such as /features; / is the document itself";
 // Splits the value of --columns.

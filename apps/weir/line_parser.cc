@@ -30,9 +30,13 @@ bool has_time_options(const FileFormat& format) {
   return !format.date_format.empty() || !format.time_zone.empty() || !format.time_unit.empty();
 }
 
+bool names_csv_columns(const FileFormat& format) {
+  return !format.columns.empty() && format.records.empty();
+}
+
 bool has_csv_options(const FileFormat& format) {
   return !format.delimiter.empty() || !format.decimal_mark.empty() || !format.quote.empty() ||
-         !format.columns.empty() || !format.round.empty();
+         names_csv_columns(format) || !format.round.empty();
 }
 
 bool has_csv_name(const ProduceOptions& options, const std::string& path) {
@@ -45,7 +49,7 @@ bool has_csv_name(const ProduceOptions& options, const std::string& path) {
 bool is_csv_input(const ProduceOptions& options, const std::string& path) {
   const FileFormat& format = options.format;
   return options.input_format == "csv" ||
-         (options.input_format.empty() && !format.columns.empty()) ||
+         (options.input_format.empty() && names_csv_columns(format)) ||
          (has_csv_name(options, path) &&
           (has_named_fields(options) || has_csv_options(format) || has_time_options(format) ||
            (!format.encoding.empty() && format.encoding != kBinaryEncoding) ||

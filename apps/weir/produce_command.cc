@@ -263,7 +263,8 @@ int produce(const CommonOptions& common, const ProduceOptions& options) {
   if (common.quiet) {
     notices.silence_readers();
   }
-  const Result<std::vector<std::string>> paths = InputPaths(notices).add(options.file);
+  const Result<std::vector<std::string>> paths =
+      InputPaths(notices).add(options.file, options.format);
   if (!paths.ok()) {
     return report(kProgram, paths.error());
   }

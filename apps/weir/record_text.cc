@@ -67,6 +67,10 @@ void print_json_record(Output& out, const RecordFormat& text, const TopicPartiti
     add_decoded_field(object, "decodedKey", record.key, text.key_format, decoded.key);
   }
   add_decoded_field(object, "decodedValue", record.value, text.value_format, decoded.value);
+  if (text.is_readable && record.timestamp >= 0) {  // "timestamp" stays as weir produce reads it
+    object.insert(object.size() - 1, fmt::format(R"(,"decodedTimestamp":"{}")",
+                                                 timestamp_text(text, record.timestamp)));
+  }
   out.line(object);
 }
 

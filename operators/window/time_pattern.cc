@@ -223,6 +223,14 @@ class TimeScanner {
   std::string_view zone_name_;
 };
 
+// A short number after a hyphen is more likely a counter, as in 103000-1.
+std::optional<std::int64_t> unmistakable_offset(std::string_view text) {
+  constexpr std::size_t kWithMinutes = 5;
+  std::string_view rest = text;
+  const std::optional<std::int64_t> offset = take_utc_offset(rest);
+  return text.starts_with('+') || text.size() - rest.size() >= kWithMinutes ? offset : std::nullopt;
+}
+
 }  // namespace
 
 Result<TimePattern> TimePattern::compile(std::string_view pattern) {
@@ -312,9 +320,11 @@ std::string TimePattern::check() const {
 }
 
 void TimePattern::find_literal_offset() {
+  bool follows_clock = false;
   for (const Step& step : steps_) {
     std::string_view text = step.literal;
-    const bool ends_clock = step.conversion == 0 && has("HI");
+    const bool ends_clock = follows_clock || (step.conversion == 0 && has("HI"));
+    follows_clock = std::string_view("MSfp").find(step.conversion) != std::string_view::npos;
     if (const std::size_t utc = std::min(text.find("UTC"), text.find("GMT")); utc < text.size()) {
       text.remove_prefix(utc + 3);
       literal_offset_ = take_utc_offset(text).value_or(0);
@@ -323,7 +333,7 @@ void TimePattern::find_literal_offset() {
     } else if (const std::size_t sign = text.find_first_of(ends_clock ? "+-" : "+");
                sign < text.size()) {
       text.remove_prefix(sign);
-      literal_offset_ = literal_offset_ ? literal_offset_ : take_utc_offset(text);
+      literal_offset_ = literal_offset_ ? literal_offset_ : unmistakable_offset(text);
     }
   }
 }

@@ -103,6 +103,14 @@ class Tables(ReaderCase):
         self.assert_said("whole rows")
         self.assertEqual(self.members("forms", "text", 'text\tco_gt\nsingle 12"\t1\n'), names[2:])
 
+    def test_quotation_marks_that_may_mean_something_else_are_reported(self) -> None:
+        self.assertEqual(self.members("forms", "text", 'text\tco_gt\n"Heroes"\t1\n'), ["Heroes"])
+        self.assert_said("in:2: ", "loses the quotation marks")
+        self.assertEqual(self.members("forms", "text", 'text\tco_gt\n"x\n\ty"\t1\n'), ["x\n\ty"])
+        self.assert_said("whole rows")
+        self.members("forms", "co_gt", 'text,co_gt\na,""\n"",1\n')
+        self.assert_said("in:3: ", '"" is read as null')
+
     def test_short_rows_take_no_memory_for_their_missing_fields(self) -> None:
         text = HEADER.strip() + "".join(f",c{i}" for i in range(2000)) + "\n" + f"a,1,{AT}\n" * 40_000
         with subprocess.Popen(self.command("hourly", "-q", "--read", self.file("in.csv", text)),
@@ -143,6 +151,14 @@ class Documents(ReaderCase):
             self.values("hourly", text, "--records", "/rows", code=1)
             self.assert_said("nothing at /rows")
         self.assert_sales("in.json", json.dumps(["x" * 2_000_000, {"a/~": SALES}]), "--records", "/1/a~1~0")
+
+    def test_columns_name_the_elements_of_rows_that_are_arrays(self) -> None:
+        text = json.dumps([list(sale.values()) for sale in SALES], indent=1)
+        self.assert_sales("in.json", text, "--records", "/", "--columns", "shop,amount,at")
+        self.values("hourly", text, "--records", "/", "--columns", "shop,amount", name="in", code=1)
+        self.assert_said("in:2: ", "no JSON array of 2 elements")
+        self.values("hourly", text, name="in", code=1)
+        self.assert_said("--records / and --columns")
 
     def test_no_policy_forgives_a_damaged_document(self) -> None:
         text = json.dumps(SALES, indent=1)

@@ -138,7 +138,8 @@ class Readable(ResultsCase):
         sale = '{"at":"2026-03-02T08:10:00Z","cents":1,"shop":"a"}'
         self.assertEqual(self.weir("consume", "copy", "--readable", "--print-timestamp").decode(),
                          f"CreateTime:2026-03-02T08:10:00Z\t{sale}\n")
-        self.assertIn(f'"decodedValue":{sale}', self.weir("consume", "copy", "--readable", "-o", "json").decode())
+        self.assertIn(f'"decodedValue":{sale},"decodedTimestamp":"2026-03-02T08:10:00Z"}}',
+                      self.weir("consume", "copy", "--readable", "-o", "json").decode())
 
 
 class RecordedTypes(ResultsCase):

@@ -42,6 +42,8 @@ class Patterns(TimeCase):
                                   "07/01/2026 12:00 AM": "2026-07-01T00Z", "07/01/2026 16:00 pm": "2026-07-01T16Z"},
             "%Y%m%d %H%M%S%f": {"20200101 170000065": "2020-01-01T17:00:00.065Z"},
             "%D %T-05:00": {"03/02/26 08:00:00-05:00": "2026-03-02T13Z"},
+            "%b %d %T -0500 %Y": {"Mar 15 10:30:00 -0500 2026": "2026-03-15T15:30Z"},
+            "%Y%m%d-%H%M%S-1": {"20260315-103000-1": "2026-03-15T10:30Z"},
             "%D %R (%Z)": {"03/02/26 08:00 (CET)": "2026-03-02T07Z"},
             "%s %z": {"1772438400.5 +0100": "2026-03-02T08:00:00.5Z"},
         }.items():
@@ -117,6 +119,9 @@ class RepeatedHour(TimeCase):
     def test_other_zones_and_years(self) -> None:
         self.check_order(self.series("2026-04-04T13Z", 10, 24), "Australia/Lord_Howe")
         self.check_order(self.series("2025-11-02T04Z", 30, 8) + self.series("2026-11-01T04Z", 30, 8), NEW_YORK)
+
+    def test_one_late_row_does_not_begin_the_second_pass(self) -> None:
+        self.check_order([instant(f"2024-10-27T00:{minute}Z") for minute in (10, 20, 30, 25, 40)])
 
     def test_rows_that_are_slightly_out_of_order(self) -> None:
         rng = random.Random(SEED)

@@ -149,7 +149,7 @@ static_assert(CanMapValues<Rows, NoSerde (*)(const Text&)>, "a value inside the 
 static_assert(!CanMapValues<Rows, Text (*)(const Long&)>, "the function takes another type");
 static_assert(CanMapValuesInto<Rows, Length, KvStore<Text, Long>>);
 static_assert(!CanMapValuesInto<Rows, Length, KvStore<Text, Text>>, "value types differ");
-static_assert(!CanTo<Rows>, "a table is written as its stream of changes");
+static_assert(CanTo<Rows>, "a table is written as its stream of changes");
 static_assert(!CanGroupByKey<Rows>, "a table is grouped by a new key: rows have one each already");
 static_assert(!CanMerge<Rows, Rows>);
 static_assert(!CanMerge<Lines, Rows>);

@@ -346,7 +346,11 @@ Status CsvConverter::check_cells(const CsvRecordView& record) const {
                                      ? ""
                                      : "; if the file quotes no fields, pass --quote none"));
   }
-  if (separator_ == '\t' && has_quoted_rows(record)) {
+  const auto is_indented = [](std::string_view cell) {
+    return cell.find("\n\t") != std::string_view::npos;
+  };
+  if (separator_ == '\t' && has_quoted_rows(record) &&
+      std::ranges::none_of(record.fields, is_indented)) {
     return Error(Errc::kInvalidArgument, kQuotedRows);
   }
   const std::vector<std::string_view>& cells = record.fields;
@@ -458,6 +462,32 @@ Status CsvConverter::convert(const CsvRecordView& record) {
   return field_members_.empty() ? Status() : to_json(record, field_members_, fields_);
 }
 
+// A file that quotes its header quotes all text, so its quotation marks tell nothing.
+void CsvConverter::warn_of_quotes(const CsvRecordView& record) {
+  if (has_quoted_rows(record)) {
+    notices_.warn("quoted rows", record.line, kQuotedRows);
+  }
+  if (record.has_needless_quotes && !header_.has_needless_quotes && options_.format.quote.empty() &&
+      !std::exchange(has_needless_quotes_, true)) {
+    notices_.warn(
+        "quoted text", record.line,
+        "a field loses the quotation marks around it, and later ones likewise; if they are "
+        "part of the text, pass --quote none, and otherwise --quote rfc4180");
+  }
+  const auto loses_empty_text = [&](const Member& member) {
+    return member.empty != Empty::kText && member.column.takes_text() &&
+           std::ranges::binary_search(record.empty_quotes, member.index);
+  };
+  if (!record.empty_quotes.empty() && !header_.starts_quoted && options_.values.is_struct &&
+      std::ranges::any_of(value_members_, loses_empty_text) &&
+      !std::exchange(has_empty_quotes_, true)) {
+    notices_.warn(
+        "empty text", record.line,
+        "\"\" is read as null, in later rows too; to keep empty text, declare a std::string, "
+        "or write the file with --csv-text spreadsheet");
+  }
+}
+
 void CsvConverter::warn_of_shape(const CsvRecordView& record) {
   if (record.fields.size() < names_.size() && !std::exchange(has_short_rows_, true)) {
     notices_.warn("short rows", record.line,
@@ -471,9 +501,7 @@ void CsvConverter::warn_of_shape(const CsvRecordView& record) {
                               "likewise; to keep such marks, pass --quote rfc4180",
                               shown_cell(record.fields[record.texts.front()])));
   }
-  if (has_quoted_rows(record)) {
-    notices_.warn("quoted rows", record.line, kQuotedRows);
-  }
+  warn_of_quotes(record);
   if (names_.size() > 1 && is_total_row(record)) {
     notices_.warn("totals", record.line, "it looks like a row of totals, but is read as data");
   }

@@ -73,6 +73,7 @@ class CsvConverter {
   void learn_types(const CsvHead& head);
   bool is_null(std::string_view cell) const;
   bool is_data(const CsvRecordView& record) const;
+  void warn_of_quotes(const CsvRecordView& record);
   void warn_of_shape(const CsvRecordView& record);
   bool has_quoted_rows(const CsvRecordView& record) const;
   Status check_cells(const CsvRecordView& record) const;
@@ -91,6 +92,8 @@ class CsvConverter {
   std::vector<std::string> names_;  // of the columns, without unnamed ones at the end
   bool is_open_ = false;
   bool has_short_rows_ = false;
+  bool has_needless_quotes_ = false;
+  bool has_empty_quotes_ = false;
   bool has_marked_text_ = false;
   std::vector<Member> value_members_;
   std::vector<Member> field_members_;

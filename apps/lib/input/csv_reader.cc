@@ -112,6 +112,11 @@ class FieldScanner {
     if (!at_field_end()) {
       record_.error = "text follows a closing quotation mark; double the marks inside a field";
     }
+    if (field.empty()) {
+      record_.empty_quotes.push_back(record_.fields.size());
+    } else if (separator_ == '\t' && field.find_first_of("\t\r\n\"") == std::string_view::npos) {
+      record_.has_needless_quotes = true;
+    }
     if (quoting_ == Quoting::kUsual && field.starts_with('\'') &&
         exporting::looks_like_formula(field.substr(1))) {
       record_.texts.push_back(record_.fields.size());
@@ -173,6 +178,8 @@ void CsvReader::skip_line_end() {
   record_.error.clear();
   record_.starts_quoted = false;
   record_.texts.clear();
+  record_.empty_quotes.clear();
+  record_.has_needless_quotes = false;
   unescaped_.clear();
   if (is_comment(text, dialect_.comment)) {
     ++line_;

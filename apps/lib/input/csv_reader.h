@@ -18,11 +18,15 @@ struct BasicCsvRecord {
   std::string error;  // why the record is malformed; empty if it is not
   bool starts_quoted = false;
   std::vector<std::size_t> texts = {};  // the ascending indexes of fields that were marked as text
+  std::vector<std::size_t> empty_quotes = {};  // likewise, of the fields that were ""
+  bool has_needless_quotes = false;            // between tabs, where they may be part of the text
 
   // The same record with another type of fields.
   template <class Other>
   Other as() const {
-    return {line, last_line, {fields.begin(), fields.end()}, error, starts_quoted, texts};
+    return {line,         last_line,          {fields.begin(), fields.end()},
+            error,        starts_quoted,      texts,
+            empty_quotes, has_needless_quotes};
   }
 };
 using CsvRecord = BasicCsvRecord<std::string>;

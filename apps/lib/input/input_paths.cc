@@ -14,9 +14,10 @@
 namespace weir::cli {
 namespace {
 
-Result<bool> have_same_content(const std::string& one, const std::string& other) {
-  WEIR_TRY_ASSIGN(const auto first, open_input(one, {}));
-  WEIR_TRY_ASSIGN(const auto second, open_input(other, {}));
+Result<bool> have_same_content(const std::string& one, const std::string& other,
+                               const FileFormat& format) {
+  WEIR_TRY_ASSIGN(const auto first, open_input(one, format));
+  WEIR_TRY_ASSIGN(const auto second, open_input(other, format));
   for (std::string_view a, b;;) {
     WEIR_TRY_ASSIGN(a, a.empty() ? first->read() : a);
     WEIR_TRY_ASSIGN(b, b.empty() ? second->read() : b);
@@ -52,7 +53,7 @@ Result<std::vector<std::string>> InputPaths::entries_of(const std::string& folde
   return entries;
 }
 
-bool InputPaths::is_repeated(const std::string& path) {
+bool InputPaths::is_repeated(const std::string& path, const FileFormat& format) {
   struct stat status{};
   if (::stat(path.c_str(), &status) != 0 ||
       (!S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode))) {
@@ -63,16 +64,16 @@ bool InputPaths::is_repeated(const std::string& path) {
     notices_.warn_of_file(fmt::format("{} is skipped, because it is already read as {}",
                                       escaped(path), escaped(first->second)));
   }
-  return !is_new || (S_ISREG(status.st_mode) && is_copy(path));
+  return !is_new || (S_ISREG(status.st_mode) && is_copy(path, format));
 }
 
-bool InputPaths::is_copy(const std::string& path) {
+bool InputPaths::is_copy(const std::string& path, const FileFormat& format) {
   const auto [first, is_new] = originals_.emplace(without_compression_extension(path), path);
   if (is_new) {
     return false;
   }
   const Result<bool> compared =
-      have_same_content(first->second, path);  // the reader reports errors
+      have_same_content(first->second, path, format);  // the reader reports errors
   const bool is_same = compared.ok() && *compared;
   notices_.warn_of_file(
       is_same ? fmt::format("{} is skipped, because it has the same content as {}", escaped(path),
@@ -83,7 +84,8 @@ bool InputPaths::is_copy(const std::string& path) {
   return is_same;
 }
 
-Result<std::vector<std::string>> InputPaths::add(const std::string& path) {
+Result<std::vector<std::string>> InputPaths::add(const std::string& path,
+                                                 const FileFormat& format) {
   if (path == "-") {
     return std::vector{path};
   }
@@ -93,7 +95,7 @@ Result<std::vector<std::string>> InputPaths::add(const std::string& path) {
   // Links come last, so that a file is read under its own name.
   for (std::set<std::pair<bool, std::string>> pending{{false, path}}; !pending.empty();) {
     const std::string next = pending.extract(pending.begin()).value().second;
-    if (is_repeated(next)) {
+    if (is_repeated(next, format)) {
       has_repeats = true;
     } else if (std::filesystem::is_directory(next, ignored)) {
       WEIR_TRY_ASSIGN(const std::vector<std::string> entries, entries_of(next));

@@ -26,12 +26,12 @@ class InputPaths {
   // The new files of a folder and its subfolders in the order of their paths, or else `path` if it
   // is new. Names that start with '.' or '_' are skipped, as Hadoop and Spark do.
   // Errors: kNotFound for a folder without files; kIo.
-  Result<std::vector<std::string>> add(const std::string& path);
+  Result<std::vector<std::string>> add(const std::string& path, const FileFormat& format);
 
  private:
   Result<std::vector<std::string>> entries_of(const std::string& folder) const;
-  bool is_repeated(const std::string& path);
-  bool is_copy(const std::string& path);
+  bool is_repeated(const std::string& path, const FileFormat& format);
+  bool is_copy(const std::string& path, const FileFormat& format);
 
   const Notices& notices_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> paths_;  // by device and inode
@@ -41,7 +41,7 @@ class InputPaths {
 // Opens a file with the decompression that `format` asks for. Errors: as InputFile::open().
 Result<std::unique_ptr<InputFile>> open_input(const std::string& path, const FileFormat& format);
 
-// The extension// The extension of a file in lower case, such as ".csv", without that of its compression.
+// The extension of a file in lower case, such as ".csv", without that of its compression.
 std::string content_extension(const std::string& path);
 
 }  // namespace weir::cli

@@ -1,7 +1,10 @@
 #include "apps/lib/input/line_input.h"
 
 #include "apps/lib/input/byte_search.h"
+#include "apps/lib/input/json/json_splitter.h"
 #include "apps/lib/input/member_names.h"
+
+#include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -62,6 +65,11 @@ Status LineInput::open() {
     documents_.emplace([this] { return lines_.next_piece(); }, format_.records,
                        options_.line_bytes_max);
   }
+  if (format_.records.empty() && head.starts_with('[') &&
+      from_first_token(head.substr(1)).starts_with('[')) {
+    notices_.warn("documents", 1,
+                  "the rows are arrays; to read them, pass --records / and --columns");
+  }
   const std::vector<std::string> path = path_to_objects(head);
   if (format_.records.empty() && !path.empty() &&
       find_named(options_.members, path.front(), std::identity()) == options_.members.end()) {
@@ -86,6 +94,33 @@ inline void LineInput::check_text(const LineReader::Line& line) {
   }
 }
 
+// Turns a row that is an array into an object with the members of --columns.
+Status LineInput::name_cells(LineReader::Line& row) {
+  exporting::TextArena arena;
+  exporting::JsonSplitter splitter(arena);
+  std::vector<ExportMember> cells;
+  if (row.text.starts_with('[') && splitter.split(row.text, cells).ok()) {
+    WEIR_TRY_ASSIGN(cells, splitter.elements(row.text));
+  }
+  if (cells.size() != format_.columns.size()) {
+    return Error(
+        Errc::kInvalidRecord,
+        fmt::format("{}: '{}' is no JSON array of {} elements; give --columns a name for "
+                    "each element, or omit it for objects",
+                    notices_.place(row.number), shown_cell(row.text), format_.columns.size()));
+  }
+  named_row_ = "{";
+  for (std::size_t i = 0; i < cells.size(); ++i) {
+    named_row_.append(json_string(format_.columns[i]))
+        .append(":")
+        .append(cells[i].value.json)
+        .append(",");
+  }
+  named_row_.back() = '}';
+  row.text = named_row_;
+  return {};
+}
+
 Result<std::optional<LineReader::Line>> LineInput::next_element() {
   Result<std::optional<LineReader::Line>> element = documents_->next();
   if (!element.ok()) {
@@ -95,6 +130,7 @@ Result<std::optional<LineReader::Line>> LineInput::next_element() {
   }
   if (*element) {
     check_text(**element);
+    WEIR_TRY(format_.columns.empty() || (*element)->too_long ? Status() : name_cells(**element));
   }
   return element;
 }

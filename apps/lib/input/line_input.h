@@ -43,6 +43,7 @@ class LineInput {
 
  private:
   Result<std::optional<LineReader::Line>> next_element();
+  Status name_cells(LineReader::Line& row);
   void check_text(const LineReader::Line& line);
 
   InputFile& input_;
@@ -52,6 +53,7 @@ class LineInput {
   LineReader lines_;
   JsonLines json_lines_;
   std::optional<JsonDocuments> documents_;
+  std::string named_row_;
   bool checks_encoding_;
 };
 

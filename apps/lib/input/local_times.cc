@@ -57,7 +57,10 @@ std::int64_t LocalTimes::by_order(const Instants& instants) const {
     return (falls ? time - run_.time : run_.time - time) <=
            std::max(kJitter, 2 * against.longest_short);
   };
-  return !continues(near) && continues(far) ? far : near;
+  // A row that is a little late must not imply a gap such as the file has never had.
+  const bool is_plausible =
+      std::abs(far - run_.time) <= std::max(std::abs(near - run_.time), 2 * along.longest);
+  return !continues(near) && continues(far) && is_plausible ? far : near;
 }
 
 void LocalTimes::follow(std::int64_t time) {
@@ -67,6 +70,7 @@ void LocalTimes::follow(std::int64_t time) {
   } else if (const std::int64_t length = std::abs(time - step_end_); length > kJitter) {
     Steps& steps = time > step_end_ ? rises_ : falls_;
     ++steps.count;
+    steps.longest = std::max(steps.longest, length);
     steps.longest_short = std::max(steps.longest_short, length < kQuarterHour ? length : 0);
     step_end_ = time;
   }

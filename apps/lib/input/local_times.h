@@ -32,6 +32,7 @@ class LocalTimes {
   // The steps in one direction of time.
   struct Steps {
     std::uint64_t count = 0;
+    std::int64_t longest = 0;
     std::int64_t longest_short = 0;  // below a quarter of an hour
   };
   // Adjacent rows with one time.

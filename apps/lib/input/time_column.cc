@@ -87,7 +87,8 @@ std::string_view trailing_zone_name(std::string_view cell) {
   }
   const std::string_view word = cell.substr(space + 1);
   const bool is_name = word.size() >= 3 && word[0] >= 'A' && word[0] <= 'Z' &&
-                       !is_digit(word.back()) && word != "UTC" && word != "GMT";
+                       !is_digit(word.back()) && word.find('.') == std::string_view::npos &&
+                       word != "UTC" && word != "GMT";
   return is_name ? word : std::string_view();
 }
 

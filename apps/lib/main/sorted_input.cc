@@ -104,8 +104,9 @@ Status SortedInput::read_source(const InputSource& source) {
     note_origin(line);
     return batches.add({.line = line, .number = count_++}, *value);
   };
-  WEIR_TRY_ASSIGN(const std::vector<std::string> paths,
-                  paths_.try_emplace(name, notices_).first->second.add(source.file.path));
+  WEIR_TRY_ASSIGN(
+      const std::vector<std::string> paths,
+      paths_.try_emplace(name, notices_).first->second.add(source.file.path, source.file.format));
   for (const std::string& path : paths) {
     files_.push_back(path == "-" ? "stdin" : cli::escaped(path));
     previous_time_ = {};
