@@ -33,6 +33,16 @@ std::optional<internal::OutputKeys::Window> window_of(const RecordFormat& text,
                                                      : std::nullopt;
 }
 
+// Each is followed by the separator.
+std::string window_columns(const RecordFormat& text,
+                           const std::optional<internal::OutputKeys::Window>& window) {
+  if (!window) {
+    return {};
+  }
+  return fmt::format("{1}{0}{2}{0}", text.separator, window->start,
+                     window->end.empty() ? "null" : window->end);
+}
+
 DecodedFields readable_fields(Format format, const RecordFormat& text, const RecordView& record) {
   const auto show = [format](const std::optional<ReadableJson>& form,
                              const NullableBytes& bytes) -> std::optional<std::string> {
@@ -137,10 +147,7 @@ void print_text_record(Output& out, const RecordFormat& text, const TopicPartiti
       write_field(window ? NullableBytes(window->key) : record.key, text.key_format, decoded.key);
       out.write(text.separator);
     }
-    if (window) {
-      out.write(fmt::format("{1}{0}{2}{0}", text.separator, window->start,
-                            window->end.empty() ? "null" : window->end));
-    }
+    out.write(window_columns(text, window));
   }
   write_field(record.value, text.value_format, decoded.value);
   out.write("\n");

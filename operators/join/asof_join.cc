@@ -129,7 +129,7 @@ void add_history_store(PlanBuilder& plan, NodeId join, const std::string& name,
 Handle add_asof_join(std::string_view name, const AsofInput& left, const AsofInput& right,
                      const JoinOutput& output, AsofPeriods periods) {
   PlanBuilder& plan = *left.group.plan;
-  const Handle ungrouped{left.group.plan, plan.group(left.group.group).parent};
+  Handle ungrouped{left.group.plan, plan.group(left.group.group).parent};
   const JoinPlanner planner({ungrouped, left.types, left.rows}, name);
   if (!planner.accepts(right.group.plan)) {
     return ungrouped;

@@ -108,6 +108,7 @@ void add_time_user(const PlanNode& node, const TimePath& path, const TimeUse& us
 TimeUsers time_users_of(const Plan& plan, const PlanNode& source) {
   TimeUsers users;
   std::vector<TimePath> open;
+  open.reserve(source.children.size());
   for (const NodeId child : source.children) {
     open.push_back({child});
   }

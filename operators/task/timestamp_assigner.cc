@@ -33,7 +33,6 @@ std::size_t TimestampAssigner::assign(std::span<RecordView> records, RecordConte
       context.offset = record.offset;
       context.stream_time = partition_time_;
       try {
-        time = neutral;
         ExactTime extracted{neutral};
         if (Status read = extractor_->extract_time(record, context, extracted); !read.ok()) {
           outage = std::move(read);

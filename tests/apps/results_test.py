@@ -73,7 +73,8 @@ class PrintedCsv(ResultsCase):
                          [["window_start", "window_end", "value"], [first, second, "2"], [second, third, "1"]])
         self.assertEqual(self.job("trading-days", SALES, "--readable", "--read").decode(), f"{first}\t2\n{second}\t1\n")
         self.load("trading-days", SALES[:1])
-        self.assertEqual(self.weir("consume", "out", "--from-beginning", "--print-key").decode(), f"{first}\t{second}\t1\n")
+        self.assertEqual(self.weir("consume", "out", "--from-beginning", "--print-key").decode(),
+                         f"{first}\t{second}\t1\n")
 
     def test_a_window_on_invented_times_is_reported(self):
         for arguments in (["--read"], ["--finish", "--load"]):

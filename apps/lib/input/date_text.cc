@@ -171,8 +171,8 @@ DateReadings read_three_part_date(std::string_view text, const std::vector<std::
   if (const Time time = read_short_iso_date(text, parts, now); time && order.empty()) {
     return {.month_first = time, .day_first = time, .needs_format = true};
   }
-  const DateReadings both{date_of(parts[2], parts[0], parts[1], now),
-                          date_of(parts[2], parts[1], parts[0], now)};
+  DateReadings both{date_of(parts[2], parts[0], parts[1], now),
+                    date_of(parts[2], parts[1], parts[0], now)};
   if (!is_digit(parts[0][0]) || (order == "mdy" && is_digit(parts[1][0]))) {
     return only(both.month_first);
   }

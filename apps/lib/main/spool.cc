@@ -14,12 +14,12 @@ constexpr std::uint32_t kNullSize = UINT32_MAX;
 
 // The key, the value and the headers follow it.
 struct SpooledHead {
-  Timestamp timestamp;
+  Timestamp timestamp = 0;
   internal::ExactTime event_time;
-  std::uint32_t key_size;
-  std::uint32_t value_size;
-  std::uint32_t headers_size;
-  std::uint32_t header_count;
+  std::uint32_t key_size = 0;
+  std::uint32_t value_size = 0;
+  std::uint32_t headers_size = 0;
+  std::uint32_t header_count = 0;
 };
 
 std::uint32_t spooled_size(const NullableBytes& field) {
