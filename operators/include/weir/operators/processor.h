@@ -474,9 +474,9 @@ class ProcessorFactory final : public NodeFactory {
 }  // namespace weir
 
 /// @cond INTERNAL
-template <class K, class V>
+template <class K, class V>  // NOLINTNEXTLINE(bugprone-std-namespace-*): allowed
 struct std::tuple_size<weir::Record<K, V>> : std::integral_constant<std::size_t, 4> {};
-template <std::size_t I, class K, class V>
+template <std::size_t I, class K, class V>  // NOLINTNEXTLINE(bugprone-std-namespace-*): allowed
 struct std::tuple_element<I, weir::Record<K, V>>
     : std::tuple_element<I, std::tuple<K, V, weir::Timestamp, weir::Headers>> {};
 /// @endcond
