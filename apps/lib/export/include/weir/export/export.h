@@ -18,12 +18,16 @@
 
 namespace weir {
 
+// g++ 12 reports a scoped enumerator as hiding weir::kSkip.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
 /// What happens to a record that cannot be decoded or does not fit the destination.
 enum class ExportErrorPolicy : std::uint8_t {
   kFail,        ///< Commit the records before it and return an error.
   kSkip,        ///< Log a warning and skip it.
   kDeadLetter,  ///< Log a warning and copy it to a topic, at least once.
 };
+#pragma GCC diagnostic pop
 
 /// The progress of one call of `run_export()`.
 struct ExportProgress {
