@@ -74,7 +74,10 @@ Status verify_summaries(Backend& log, Values values, bool is_quantile) {
                           }
                         }));
   for (auto& [window, all] : values) {
-    const double sum = std::accumulate(all.begin(), all.end(), 0.0);
+    const auto add_thousandths = [](double total, double x) {
+      return total + std::round(1000 * x);
+    };
+    const double sum = std::accumulate(all.begin(), all.end(), 0.0, add_thousandths) / 1000;
     std::ranges::sort(all);
     const double exact = is_quantile ? all[((95 * all.size() + 99) / 100) - 1] : sum;
     WEIR_TRY(expect(std::abs(found[window] - exact) <= (is_quantile ? exact / 100 : 0),
