@@ -74,8 +74,8 @@ set(weir_unused_by_demo
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
   "^operators/app/(handovers|renamed_topics|replay_plan|user_topics)")
 set(weir_used_by_demo
-  "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)"
-  "/window_(plan|shape)" "/suppress_plan" "/(calendar|time_zone|yearly_rule)"
+  "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)" "/grace_buffer"
+  "/window_(plan|shape)" "/suppress_plan" "/(calendar|time_zone|yearly_rule|zone_names)"
   "^runtime/lane/(commit_metadata|lane_map|retry_policy|session_claim|session_settings)")
 
 # weir_is_unused_by_demo(VARIABLE SOURCE): SOURCE is relative to the project's root.
