@@ -69,6 +69,14 @@ class ImportSource {
   /// Returns whether it has returned a position after everything that it held at `open()`.
   virtual bool is_caught_up() const = 0;
 
+  /// Returns whether the records up to the last position show a state that the source has had. They
+  /// do not during a copy, for example. A program updates its exported tables only at such
+  /// positions.
+  ///
+  /// Requires: Nothing was written since the last position.
+  virtual Result<bool> is_consistent() { return is_caught_up(); }
+  /// Called instead of `read()`, several times a second, while the import waits for the pipeline.
+  virtual Status keep_alive() { return {}; }
   /// Tells that the position is durable, so that the data before it may be discarded.
   virtual Status confirm(const std::string& /*position*/) { return {}; }
   /// Ends what `open()` began. It is also called after a failed `open()`.
