@@ -32,6 +32,7 @@ struct PublishedTable {
   std::string text() const { return schema + "." + name; }
   std::string sql() const;
   bool has_partition(std::uint32_t partition) const;
+  friend bool operator==(const PublishedTable&, const PublishedTable&) = default;
 };
 
 // Errors: kInvalidConfig with the SQL for everything that the database lacks; the connection's.

@@ -71,6 +71,11 @@ class PostgresSource final : public ImportSource {
   }
 
   bool is_caught_up() const override { return reader_ && reader_->is_caught_up(); }
+  Result<bool> is_consistent() override { return reader_ ? reader_->is_consistent() : false; }
+  Status keep_alive() override { return reader_ ? reader_->keep_alive() : Status(); }
+  std::vector<std::string> stalled_topics() const override {
+    return tables_ ? tables_->stalled_topics() : std::vector<std::string>();
+  }
   std::optional<std::uint64_t> retained_bytes() const override { return retained_bytes_; }
 
   Status confirm(const std::string& /*position*/) override {

@@ -53,6 +53,11 @@ class ReplicationStream {
   Status reply() { return send_status(false); }
   // Call it regularly. Errors: kTimedOut if the server is silent.
   Status keep_alive(MonotonicTime now);
+  // The same while next() is not called, so that the server's silence means nothing.
+  Status keep_alive_unread(MonotonicTime now) {
+    has_heard_ = true;
+    return keep_alive(now);
+  }
   // Waits briefly until the server has released the slot.
   void stop();
 

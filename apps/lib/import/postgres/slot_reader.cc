@@ -58,6 +58,19 @@ bool SlotReader::is_caught_up() const {
   return end_mark_.empty() && !transaction_ && !has_records_ && !tables_.has_work();
 }
 
+// The catalog is read after the position, so it shows all DDL before it, also in a backlog.
+Result<bool> SlotReader::is_consistent() {
+  if (awaits_last_commit_ || has_records_ || tables_.has_work()) {
+    return false;
+  }
+  const auto published = read_publication(ports_.sql, ports_.options.publication);
+  if (published.ok() && tables_.is_current(*published)) {
+    return true;
+  }
+  catalog_due_ = {};
+  return false;
+}
+
 void SlotReader::commit_within(Duration time) {
   commit_due_ = std::min(commit_due_, system_clock().monotonic() + time);
 }

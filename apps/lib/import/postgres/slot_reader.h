@@ -36,8 +36,10 @@ class SlotReader {
   Result<bool> read(ImportWriter& out, Duration timeout);
   Status confirm();
   void stop() { stream_.stop(); }
+  Status keep_alive() { return stream_.keep_alive_unread(system_clock().monotonic()); }
 
   bool is_caught_up() const;
+  Result<bool> is_consistent();
   std::uint64_t retained_bytes() const { return retained_bytes_; }
 
  private:

@@ -128,6 +128,24 @@ bool TableSet::has_work() const {
   });
 }
 
+bool TableSet::is_current(const std::vector<PublishedTable>& published) const {
+  return published.size() == tables_.size() &&
+         std::ranges::all_of(published, [this](const PublishedTable& table) {
+           const ImportedTable* const known = find(table.oid);
+           return known != nullptr && known->catalog == table;
+         });
+}
+
+std::vector<std::string> TableSet::stalled_topics() const {
+  std::vector<std::string> topics;
+  for (const auto& [topic, position] : position_.tables) {
+    if (position.digest == TableDigest()) {
+      topics.push_back(topic);
+    }
+  }
+  return topics;
+}
+
 const ImportedTable* TableSet::next_to_copy() const {
   const auto found = std::ranges::find_if(
       tables_, [](const auto& table) { return table.second.position->copies_from.has_value(); });

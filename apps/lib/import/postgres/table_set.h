@@ -40,6 +40,9 @@ class TableSet {
   }
   // Whether the stream alone does not make the topics equal the tables.
   bool has_work() const;
+  // Whether update() would change nothing.
+  bool is_current(const std::vector<PublishedTable>& published) const;
+  std::vector<std::string> stalled_topics() const;
   const ImportedTable* next_to_copy() const;
   const ImportedTable* next_to_sweep() const;
 

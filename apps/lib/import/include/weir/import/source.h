@@ -75,6 +75,9 @@ class ImportSource {
   ///
   /// Requires: Nothing was written since the last position.
   virtual Result<bool> is_consistent() { return is_caught_up(); }
+  /// Returns the topics that do not follow the source while the others do. `is_consistent()` and
+  /// `is_caught_up()` ignore them.
+  virtual std::vector<std::string> stalled_topics() const { return {}; }
   /// Called instead of `read()`, several times a second, while the import waits for the pipeline.
   virtual Status keep_alive() { return {}; }
   /// Tells that the position is durable, so that the data before it may be discarded.
