@@ -70,7 +70,7 @@ set(weir_unused_by_demo
   "^log/format/protocol/(frame|requests|backup_messages)"
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http/|lane/|io/shell_command)"
   "^state/serde/(field_codec|json_(digits|kept_numbers|labels|layout|reader|scan|writer)|list_serde|protobuf_serde)"
-  "^operators/(join|window|session)/" "^operators/task/lane_clock"
+  "^operators/(changes|join|window|session)/" "^operators/task/lane_clock"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
   "^operators/app/(handovers|renamed_topics|replay_plan|user_topics)")
 set(weir_used_by_demo
