@@ -3,7 +3,7 @@
 A round makes 200,000 changes in 20,000 transactions. pg_recvlogical and the import then each read them from a slot of
 their own, into a file and a data directory. The copy reads the table as it is after the last round, or after the large
 transaction, against psql's \\copy into a file. All figures include the start of the process. The latency is the time
-from a commit to its row in the table of the example `revenue`.
+from a commit to its row in the table of the example `revenue`. Its throughput is measured on a backlog of inserts.
 """
 import argparse
 import importlib
@@ -22,6 +22,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "export"))
 postgres_server = importlib.import_module("postgres_server")
 CHANGES = 200_000
+BACKLOG = 400_000
 
 
 class Cost(NamedTuple):
@@ -107,17 +108,33 @@ class Bench:
             for cents in range(1000, 1021):
                 time.sleep(0.5 + random.Random(cents).random())
                 measure(self.server, *psql, "shop", "-c", f"UPDATE orders SET cents = {cents} WHERE id = 3")
-                waits.append(measure(self.server, *psql, "reports", "-c", (
-                    "DO $$ BEGIN FOR i IN 1..30000 LOOP EXIT WHEN EXISTS (SELECT FROM revenue WHERE value = "
-                    f"{cents}); PERFORM pg_sleep(0.001); END LOOP; END $$")).seconds)
+                waits.append(self.await_value(psql, cents))
             program.terminate()
         self.report("latency", statistics.median(waits) * 1000, "ms")
+        self.throughput(psql, command)
+
+    def throughput(self, psql: list[str], command: list[str]) -> None:
+        rates = []
+        for number in range(1, self.options.rounds + 1):
+            measure(self.server, *psql, "shop", "-c", "SET synchronous_commit = off", "-c", (
+                f"DO $$ BEGIN FOR i IN 1..{BACKLOG // 10} LOOP INSERT INTO orders SELECT {number * BACKLOG} + 10 * i "
+                "+ n, 1, 1 FROM generate_series(1, 10) n; COMMIT; END LOOP; END $$"), "-c", "CHECKPOINT")
+            with subprocess.Popen(command, env=self.server.environment) as program:
+                rates.append(BACKLOG / self.await_value(psql, 450 + number * BACKLOG))
+                program.terminate()
+        self.report("throughput", statistics.median(rates), "changes/s")
+
+    def await_value(self, psql: list[str], cents: int) -> float:
+        return measure(self.server, *psql, "reports", "-c", "SET statement_timeout = '5min'", "-c", (
+            f"DO $$ BEGIN LOOP EXIT WHEN EXISTS (SELECT FROM revenue WHERE value = {cents}); "
+            "PERFORM pg_sleep(0.001); END LOOP; END $$")).seconds
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/bench import", description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="alternating runs, of which the median is reported")
     parser.add_argument("--small", action="store_true", help="omit the tenfold sizes and the latency")
+    parser.add_argument("--revenue", action="store_true", help="measure only the latency and the throughput")
     parser.add_argument("--programs", default=str(ROOT / "build/bin"), help="the folder of weir and revenue")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
@@ -127,6 +144,9 @@ def main() -> None:
     try:
         with tempfile.TemporaryDirectory(prefix="weir-bench-") as folder:
             bench = Bench(server, folder, options)
+            if options.revenue:
+                bench.latency()
+                return
             bench.stream()
             bench.copy("copy")
             if not options.small:

@@ -18,6 +18,7 @@
 
 #include <weir/operators/app.h>
 #include <weir/operators/internal/checkpoint_executor.h>
+#include <weir/operators/internal/failed_rows.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/http_settings.h>
 #include <weir/runtime/logger.h>
@@ -155,7 +156,7 @@ class Run {
       return {};
     }));
     App& app = *started;
-    const MetricsRegistry::Handle job_metrics = start_output_jobs(app);
+    OutputJobs jobs = start_output_jobs(app);
     WEIR_TRY_ASSIGN(
         const auto server,
         StatusServer::open(http_settings_, app_pages(app),
@@ -164,6 +165,7 @@ class Run {
     WEIR_TRY_ASSIGN(const auto web, ConsoleServer::open(console_settings_, *log_,
                                                         {.program = program_.name, .app = &app}));
     Status worked = work(app, backend.admin());
+    jobs.steps.request_stop();
     // Instances that end together take the cluster with them, so they read their results first.
     const bool ends_as_node = is_node() && worked.ok() && !stop_;
     if (ends_as_node && view_) {
@@ -198,12 +200,17 @@ class Run {
     return has_output() ? check_closed_windows(backend, application) : Status();
   }
 
-  MetricsRegistry::Handle start_output_jobs(App& app) {
+  struct OutputJobs {
+    std::jthread steps;
+    MetricsRegistry::Handle metrics;
+  };
+
+  OutputJobs start_output_jobs(App& app) {
     if (program_.jobs == nullptr) {
       return {};
     }
-    program_.jobs->start_outputs(log_->backend());
-    return app.metrics().add(std::bind_front(&ProgramJobs::collect_metrics, program_.jobs));
+    return {program_.jobs->start_outputs(log_->backend(), app),
+            app.metrics().add(std::bind_front(&ProgramJobs::collect_metrics, program_.jobs))};
   }
 
   bool is_node() const { return options_.common.node.is_set(); }
@@ -460,7 +467,9 @@ class Run {
     if (!drain) {
       WEIR_TRY_ASSIGN(drain, program_.finishes_input ? app.finish_input() : app.watch_drain());
     }
-    return drain->done();
+    WEIR_TRY_ASSIGN(const bool is_drained, drain->done());
+    WEIR_TRY(is_drained ? internal::check_failed_rows(app) : Status());
+    return is_drained;
   }
 
   // An instance that stopped without leaving its group keeps its tasks until its session expires.

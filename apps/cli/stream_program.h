@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 // What programs such as word_count and averages share: an input is fed to a topic, an application
@@ -63,8 +64,8 @@ class ProgramJobs {
   virtual ~ProgramJobs() = default;
   // Starts what feeds the application. Returns when `inputs` can be checked, or after stop().
   virtual Status start_inputs(Backend& log, const std::vector<std::string>& inputs) = 0;
-  // Starts what reads its outputs, which exist by now.
-  virtual void start_outputs(Backend& log) = 0;
+  // Starts what reads its outputs, which exist by now. The returned thread, if any, uses `app`.
+  virtual std::jthread start_outputs(Backend& log, App& app) = 0;
   virtual void collect_metrics(std::vector<MetricSample>& samples) = 0;
   virtual Status failure() = 0;
   virtual void stop() = 0;

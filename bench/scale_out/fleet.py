@@ -30,11 +30,14 @@ def weir_command(bin_dir: Path, servers: str) -> Command:
 
 
 class Instance:
-    def __init__(self, command: Command, port: int, state: Path) -> None:
-        self.port, self.log = port, state.with_suffix(".log")
+    def __init__(self, command: Command, port: int, state: Path, probe: str) -> None:
+        self.port, self.probe, self.log = port, probe, state.with_suffix(".log")
         with self.log.open("wb") as output:
             self.process = subprocess.Popen(command(port, state), stdin=subprocess.DEVNULL, stdout=output,
                                             stderr=output)
+
+    def is_ready(self) -> bool:
+        return get(self.port, self.probe) is not None
 
     def failure(self) -> Failed:
         return Failed(f"{self.log.stem} exited with {self.process.returncode}:\n"
@@ -46,6 +49,7 @@ class Fleet:
 
     def __init__(self, command: Command, folder: Path, ports: list[int], check: Callable[[], None]) -> None:
         self.command, self.folder, self.ports, self.check = command, folder, ports, check
+        self.probe = "/ready"  # of the instances that start from now on
         self.started: list[Instance] = []
         self.running: list[Instance] = []
 
@@ -64,12 +68,13 @@ class Fleet:
 
     def await_ready(self) -> None:
         self.wait_until("all instances to be ready",
-                        lambda: all(get(instance.port, "/ready") is not None for instance in reversed(self.running)))
+                        lambda: all(instance.is_ready() for instance in reversed(self.running)))
 
     def add(self, count: int) -> None:
         for _ in range(count):
             number = len(self.started)
-            self.started.append(Instance(self.command, self.ports[number], self.folder / f"instance-{number + 1}"))
+            state = self.folder / f"instance-{number + 1}"
+            self.started.append(Instance(self.command, self.ports[number], state, self.probe))
             self.running.append(self.started[-1])
         self.await_ready()
 

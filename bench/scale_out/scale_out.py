@@ -38,6 +38,7 @@ class Run:
 
     def __init__(self, stack: contextlib.ExitStack, log: Log, command: Command, folder: Path) -> None:
         self.stack, self.log, self.model = stack, log, Model()
+        self.command = command
         self.figures: Figures = {}
         self.failure: Failed | None = None
         self.feeder: Feeder | None = None
@@ -95,6 +96,7 @@ class Run:
             time.sleep(CALM_SECONDS)
         with self.phase("scale_out"):
             self.fleet.add(INSTANCES - 1)
+        self.fleet.command, self.fleet.probe = self.command, "/ready"
         with self.phase("rolling"):
             for _ in range(INSTANCES):
                 self.fleet.add(1)
@@ -141,6 +143,8 @@ def measure(command_for: Callable[[str], Command], folder: Path, options: argpar
         log = Log(options.bin_dir, broker.bootstrap)
         log.prepare(options.partitions, options.rows)
         run = Run(stack, log, command_for(f"127.0.0.1:{link.port}" if link else broker.bootstrap), folder)
+        if options.upgrade_from and folder.name == "weir":
+            run.fleet.command, run.fleet.probe = weir_command(options.upgrade_from, broker.bootstrap), "/health"
         run.start(options.rows, options.rate)
         if link:
             link.seconds_per_byte = options.slow_restore / (options.rows * ROW_BYTES / INSTANCES)
@@ -194,6 +198,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--faults", action="store_true", help="for Weir, add a restart of the broker and a kill -9")
     parser.add_argument("--slow-restore", type=float, nargs="?", const=60, default=0, metavar="SECONDS",
                         help="make a quarter of the table take this long to restore (60 if no time is given)")
+    parser.add_argument("--upgrade-from", type=Path, metavar="DIR",
+                        help="start with the scale_out_bench of this folder, which the rolling deployment replaces")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="leave the logs and the data in this new folder")
     parser.add_argument("--bin-dir", type=Path, default=HERE.parents[1] / "build" / "bin",
                         help="the folder of weir and scale_out_bench")

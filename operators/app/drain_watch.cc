@@ -91,7 +91,7 @@ Status StagedDrainWatch::capture() {
     }
   }
   Admin& admin = core_.backend().admin();
-  std::map<TopicPartition, Offset> ends;
+  std::vector<TopicPartition> partitions;
   for (const std::string& topic : topics) {
     const std::string name = topic_on_log(core_.plan(), core_.options().application_id, topic);
     const Result<TopicDescription> description = admin.describe_topic(name);
@@ -102,13 +102,16 @@ Status StagedDrainWatch::capture() {
     core_.check_input(name, description->id);
     WEIR_TRY(capture_redrives(topic, description->partitions));
     for (std::int32_t p = 0; p < description->partitions; ++p) {
-      const TopicPartition partition{name, PartitionId(p)};
-      WEIR_TRY_ASSIGN(const PartitionOffsets offsets, admin.offsets(partition));
-      const Offset end =
-          hides_transactions ? input_end(partition, offsets) : offsets.high_watermark;
-      if (end > offsets.log_start) {
-        ends.emplace(partition, end);
-      }
+      partitions.push_back({name, PartitionId(p)});
+    }
+  }
+  std::map<TopicPartition, Offset> ends;
+  WEIR_TRY_ASSIGN(const auto offsets, admin.list_partition_offsets(partitions));
+  for (std::size_t i = 0; i < partitions.size(); ++i) {
+    const Offset end =
+        hides_transactions ? input_end(partitions[i], offsets[i]) : offsets[i].high_watermark;
+    if (end > offsets[i].log_start) {
+      ends.emplace(partitions[i], end);
     }
   }
   const MutexLock lock(mutex_);

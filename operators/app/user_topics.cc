@@ -94,6 +94,7 @@ UserTopics user_topics(const Topology& topology) {
       topics.time_zone = windows->options().shape->calendar->zone_name();
     }
   }
+  topics.has_lanes = std::ranges::count(plan.nodes, NodeKind::kLanes, &PlanNode::kind) > 0;
   topics.has_indirect_lanes =
       std::ranges::any_of(plan.sub_topologies, [&](const SubTopology& part) {
         return part.lanes.has_value() && (plan.is_repartition_topic(part.source_topics.front()) ||

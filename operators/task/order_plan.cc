@@ -37,6 +37,11 @@ bool may_change_timestamps(const PlanNode& node) {
          uses_processing_time(node.factory.get());
 }
 
+bool uses_event_order(const PlanNode& node) {
+  return node.takes_events || is_window_node(node) || withholds_results(node) ||
+         may_change_timestamps(node);
+}
+
 class OrderPlanner {
  public:
   explicit OrderPlanner(const Plan& plan) : plan_(plan), part_of_(plan.nodes.size()) {
@@ -67,6 +72,7 @@ class OrderPlanner {
       OrderPlan::Part& part = order_.parts[i];
       add_upstream(i, part.upstream);
       part.uses_time = uses_time(i);
+      part.converges = converges(i);
       part.shares_time = std::ranges::any_of(order_.parts, [&](const OrderPlan::Part& other) {
         return other.releases && other.component == part.component;
       });
@@ -157,6 +163,19 @@ class OrderPlanner {
     };
     return has_node(part, depends_on_time) || has_node(part, may_change_timestamps) ||
            std::ranges::any_of(sub_topology.stores, is_timed);
+  }
+
+  bool converges(std::size_t part) const {
+    bool follows_join = false;
+    for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
+      const PlanNode& node = plan_.nodes[id];
+      follows_join = follows_join || (node.follows_left_rows && feeds(part_of_[id], part));
+      const bool joins_stream = !plan_.sub_topologies[part_of_[id]].table_topics.empty();
+      if ((joins_stream || uses_event_order(node)) && feeds(part, part_of_[id])) {
+        return false;
+      }
+    }
+    return follows_join;
   }
 
   // A task merges all its inputs, so they are ordered together. A session that is retried holds

@@ -26,6 +26,9 @@ struct OrderPlan {
     bool stamps = false;  // writes one
     // Its results can depend on the order of records with different keys or topics.
     bool uses_time = false;
+    // It has or follows a foreign-key join, whose messages are never ordered, and leads only to
+    // tables, which end the same in any order.
+    bool converges = false;
     // Withholds results that a later window needs, and releases them as other tasks advance.
     bool releases = false;
     // Shared by the sub-topologies that ordered topics connect; one of their indexes.

@@ -156,7 +156,7 @@ void Task::make_order() {
       parts_.id.sub_topology);
   order_ = std::make_unique<TaskOrder>(
       fifos_, context_.late_records(),
-      TaskOrder::Options{part.holds, part.releases, part.shares_time, writer});
+      TaskOrder::Options{part.holds, part.releases, part.shares_time, writer, part.converges});
   release_pauses_.set_stamper(order_->stamper());
   if (part.releases) {
     release_schedule_ = std::make_unique<ReleaseSchedule>(

@@ -277,7 +277,7 @@ void TaskOrder::take(const PartitionGroup::Run& run, std::size_t count, bool are
 void TaskOrder::take_ordered(const PartitionGroup::Run& run, bool are_untimed) {
   Input& input = inputs_[run.partition];
   for (const Place& place : places_.first(run.records.size())) {
-    if (place.stamp.time >= last_.time) {
+    if (place.stamp.time >= last_.time || options_.converges) {
       break;
     }
     if (!place.is_untimed && !are_untimed) {
@@ -297,7 +297,7 @@ void TaskOrder::take_ordered(const PartitionGroup::Run& run, bool are_untimed) {
 // an input whose timestamps are all 0, such as the requests for the timers of lanes.
 void TaskOrder::take_direct(const PartitionGroup::Run& run, bool are_untimed) {
   Input& input = inputs_[run.partition];
-  if (options_.holds && !are_untimed) {
+  if (options_.holds && !options_.converges && !are_untimed) {
     for (const RecordView& record : run.records) {
       input.time = std::max(input.time, record.timestamp);
       if (input.time > 0 && input.time < last_.time) {

@@ -32,6 +32,7 @@ class TaskOrder {
     bool releases = false;
     bool shares_time = false;
     std::uint32_t writer = 0;
+    bool converges = false;  // records that come too late are then not reported
   };
   struct InputOptions {
     std::string_view topic;  // for warnings; outlives this object

@@ -1,3 +1,4 @@
+#include "apps/lib/export/core/cuts.h"
 #include "tests/export/source_topic.h"
 #include "tests/support/captured_log.h"
 
@@ -7,6 +8,7 @@
 
 #include <atomic>
 #include <deque>
+#include <set>
 
 namespace weir::export_test {
 namespace {
@@ -53,6 +55,7 @@ class ListDestination final : public ExportDestination {
     if (fault != Fault::kCommitIsLost) {
       values.insert(values.end(), written_.begin(), written_.end());
       written_.clear();
+      committed_sizes.insert(values.size());
       stored = position.to_json();
     }
     return fault == Fault::kNone ? Status() : Error(Errc::kTimedOut, "no answer");
@@ -62,6 +65,7 @@ class ListDestination final : public ExportDestination {
   int failed_opens = 0;
   std::deque<Fault> faults;
   std::vector<std::string> values;
+  std::set<std::size_t> committed_sizes;
   std::optional<std::string> stored;
 
  private:
@@ -135,6 +139,47 @@ TEST_F(Export, ContinuesIfItCannotPublish) {
   };
   EXPECT_EQ(run()->exported, 1U);
   EXPECT_THAT(warnings.text(), HasSubstr("cannot publish its position"));
+}
+
+TEST_F(Export, CommitsOnlyAtCuts) {
+  for (int value = 0; value < 10; ++value) {
+    topic.send(value % 2, std::to_string(value));
+  }
+  const std::map<std::size_t, exporting::Cut> cut_after{{0, std::vector{Offset(2)}},
+                                                        {2, std::vector{Offset(2), Offset(3)}},
+                                                        {5, std::vector{Offset(4), Offset(4)}},
+                                                        {8, std::nullopt}};
+  exporting::Cuts cuts;
+  std::stop_source stop;
+  list.interval = Duration::zero();
+  list.faults = {ListDestination::Fault::kNone, ListDestination::Fault::kCommitIsLost};
+  options.follow = true;
+  options.stop = stop.get_token();
+  options.on_progress = [&](const ExportProgress& /*progress*/) {
+    if (const auto next = cut_after.find(list.values.size()); next != cut_after.end()) {
+      cuts.publish(next->second);
+    } else if (list.values.size() != 9) {
+      stop.request_stop();
+    }
+  };
+  EXPECT_EQ(exporting::run_export_in_steps(topic.log, list, options, &cuts)->exported, 10U);
+  EXPECT_THAT(list.committed_sizes, ElementsAre(0, 2, 5, 8, 9, 10));
+  EXPECT_THAT(list.values, UnorderedElementsAre("0", "1", "2", "3", "4", "5", "6", "7", "8", "9"));
+}
+
+TEST_F(Export, CommitsNothingOfAStepThatFails) {
+  topic.send(0, "1");
+  topic.send(0, "\"bad\"");
+  topic.send(0, "2");
+  topic.send(0, "3");
+  exporting::Cuts cuts;
+  cuts.publish(std::vector{Offset(3), Offset(0)});
+  list.interval = Duration::zero();
+  EXPECT_FALSE(exporting::run_export_in_steps(topic.log, list, options, &cuts).ok());
+  EXPECT_THAT(list.values, ElementsAre());
+  options.on_error = ExportErrorPolicy::kSkip;
+  EXPECT_TRUE(exporting::run_export_in_steps(topic.log, list, options, &cuts)->is_complete);
+  EXPECT_THAT(list.committed_sizes, ElementsAre(2));
 }
 
 TEST_F(Export, LeavesOutAbortedRecords) {

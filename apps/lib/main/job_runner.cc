@@ -26,7 +26,7 @@ bool is_export_alive(Backend& log, const std::string& group) {
 }  // namespace
 
 JobRunner::JobRunner(std::vector<Job> jobs, const Topology& topology, const Options& options)
-    : jobs_(std::move(jobs)), follows_(options.follows) {
+    : jobs_(std::move(jobs)), follows_(options.follows), steps_(jobs_, topology, follows_) {
   const internal::OutputTypes types = internal::output_types(topology);
   for (Job& job : jobs_) {
     ImportOptions& in = job.import_options;
@@ -41,8 +41,12 @@ JobRunner::JobRunner(std::vector<Job> jobs, const Topology& topology, const Opti
         own(progress);
       }
       const MutexLock lock(mutex_);
-      if (!std::exchange(imports_[name], progress).has_started) {
+      const ImportProgress before = std::exchange(imports_[name], progress);
+      if (!before.has_started) {
         bell_.ring();
+      }
+      if (before.imported != progress.imported) {
+        steps_.note_input();
       }
     };
     if (const auto type = types.find(out.topic); type != types.end()) {
@@ -81,7 +85,11 @@ bool JobRunner::have_imports_started() {
 Status JobRunner::start_inputs(Backend& log, const std::vector<std::string>& inputs) {
   for (const Job& job : jobs_) {
     if (job.source != nullptr) {
-      launch([&log, &job] { return run_import(log, *job.source, job.import_options).status(); });
+      launch([this, &log, &job] {
+        return importing::run_gated_import(log, *job.source, job.import_options,
+                                           steps_.gate_of(job))
+            .status();
+      });
     }
   }
   if (threads_.empty()) {
@@ -110,12 +118,14 @@ Status JobRunner::start_inputs(Backend& log, const std::vector<std::string>& inp
 }
 
 // Each instance that starts takes the export over. The others wait until it no longer reports.
-Status JobRunner::export_in_turn(Backend& log, const Job& job) const {
+Status JobRunner::export_in_turn(Backend& log, const Job& job) {
   const ExportOptions& options = job.export_options;
   const std::string group =
       internal::export_group(options.topic, job.destination->location(options.topic));
   while (true) {
-    const Status done = run_export(log, *job.destination, options).status();
+    const Status done =
+        exporting::run_export_in_steps(log, *job.destination, options, steps_.cuts_of(job))
+            .status();
     const bool is_superseded = !done.ok() && (done.error().code() == Errc::kFenced ||
                                               done.error().code() == Errc::kLocked);
     if (!is_superseded || !follows_) {
@@ -141,13 +151,19 @@ void JobRunner::launch_exports(Backend& log) {
   }
 }
 
-void JobRunner::start_outputs(Backend& log) {
+std::jthread JobRunner::start_outputs(Backend& log, App& app) {
   if (follows_) {
     launch_exports(log);
   }
+  if (!follows_ || !steps_.has_exports()) {
+    return {};
+  }
+  return std::jthread(
+      [this, &log, &app](const std::stop_token& stop) { steps_.run(log.admin(), app, stop); });
 }
 
 void JobRunner::collect_metrics(std::vector<MetricSample>& samples) {
+  steps_.collect_metrics(samples);
   const MutexLock lock(mutex_);
   for (const auto& [name, progress] : imports_) {
     add_import_metrics(name, progress, samples);
@@ -166,6 +182,7 @@ void JobRunner::stop() {
 
 Status JobRunner::finish(Backend& log, bool has_ended) {
   if (has_ended && !follows_) {
+    WEIR_TRY(steps_.cut(log.admin()));
     launch_exports(log);
   } else {
     stop();

@@ -2,6 +2,7 @@
 
 #include "apps/cli/bell.h"
 #include "apps/cli/stream_program.h"
+#include "apps/lib/main/steps.h"
 
 #include <weir/main/jobs.h>
 #include <weir/runtime/thread_annotations.h>
@@ -24,7 +25,7 @@ class JobRunner final : public cli::ProgramJobs {
   JobRunner(std::vector<Job> jobs, const Topology& topology, const Options& options);
 
   Status start_inputs(Backend& log, const std::vector<std::string>& inputs) override;
-  void start_outputs(Backend& log) override;
+  std::jthread start_outputs(Backend& log, App& app) override;
   void collect_metrics(std::vector<MetricSample>& samples) override;
   Status failure() override;
   void stop() override;
@@ -33,11 +34,12 @@ class JobRunner final : public cli::ProgramJobs {
  private:
   void launch(std::function<Status()> work);
   void launch_exports(Backend& log);
-  Status export_in_turn(Backend& log, const Job& job) const;
+  Status export_in_turn(Backend& log, const Job& job);
   bool have_imports_started();
 
   std::vector<Job> jobs_;
   const bool follows_;
+  Steps steps_;
   std::stop_source stop_;
   cli::Bell bell_;
   Mutex mutex_;

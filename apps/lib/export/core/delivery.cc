@@ -28,6 +28,7 @@ Result<std::optional<ExportPosition>> Delivery::open() {
   redrive_.reset();
   uncommitted_ = {};
   commit_due_.reset();
+  defers_commits_ = false;
   has_failed_ = false;
   return stored_;
 }
@@ -189,7 +190,10 @@ Status Delivery::reject(PartitionId partition, const RecordView& record, const E
   }
   pass(partition, record);
   ++uncommitted_.rejected;
-  return dead_letters_.is_full() ? commit() : Status();
+  if (!dead_letters_.is_full()) {
+    return {};
+  }
+  return defers_commits_ ? dead_letters_.flush() : commit();
 }
 
 void Delivery::pass(PartitionId partition, const RecordView& record) {
@@ -233,7 +237,7 @@ Status Delivery::check_if_due() {
 }
 
 Status Delivery::commit() {
-  if (has_failed_ || is_committed()) {
+  if (has_failed_ || defers_commits_ || is_committed()) {
     return {};
   }
   has_failed_ = true;

@@ -34,7 +34,11 @@ class Delivery {
   // Like deliver(), for the records of a redrive topic that lie before `ends`.
   Status redrive(const std::string& topic, std::span<const RedrivenRecord> records,
                  const std::vector<ExportPosition::Partition>& ends);
-  // Does nothing if the position is the stored one, or if the destination has failed since open().
+  // While it is set, the destination's transaction stays open. open() clears it.
+  void defer_commits(bool defers) { defers_commits_ = defers; }
+  bool defers_commits() const { return defers_commits_; }
+  // Does nothing if the position is the stored one, if commits are deferred, or if the destination
+  // has failed since open().
   Status commit();
   // With nothing to commit, it checks from time to time that the destination has kept its position.
   Status commit_if_due();
@@ -78,6 +82,7 @@ class Delivery {
   std::optional<Redrive> redrive_;  // during redrive()
   std::optional<MonotonicTime> commit_due_;
   std::optional<MonotonicTime> check_due_;
+  bool defers_commits_ = false;
   bool has_failed_ = false;
   bool is_in_doubt_ = false;  // whether position_ was stored by a commit that failed
 };

@@ -1,3 +1,4 @@
+#include "apps/lib/export/core/cuts.h"
 #include "apps/lib/export/core/delivery.h"
 #include "apps/lib/export/core/outage.h"
 #include "apps/lib/export/core/position_check.h"
@@ -26,10 +27,11 @@ constexpr std::size_t kPollBytesMax = 4U << 20U;
 // Reads the topic, and starts again from the destination's position after each outage.
 class ExportRun {
  public:
-  ExportRun(Backend& log, ExportDestination& destination, const ExportOptions& options)
+  ExportRun(Backend& log, ExportDestination& destination, const ExportOptions& options, Cuts* cuts)
       : log_(log),
         destination_(destination),
         options_(options),
+        cuts_(cuts),
         check_(log, destination, options),
         delivery_(log, destination, options, progress_),
         redrives_(log, destination, options, delivery_),
@@ -82,9 +84,9 @@ class ExportRun {
       WEIR_TRY(redrives_.pass_all());
     }
     const Status read = read_topic();
-    // Whatever ended the reading, the records before it are kept.
+    // Whatever ended the reading, the records before it are kept, unless they are part of a step.
     const Status committed = delivery_.commit();
-    progress_.is_complete = read.ok() && committed.ok() && has_reached_end();
+    progress_.is_complete = read.ok() && committed.ok() && has_ended();
     report_progress();
     return committed.ok() ? read : committed;
   }
@@ -130,10 +132,13 @@ class ExportRun {
   }
 
   void note_ends() {
-    ends_.clear();
-    for (std::size_t i = 0; i < check_.offsets().size() && !options_.follow; ++i) {
+    if (options_.follow || cuts_ != nullptr) {
+      return;
+    }
+    std::vector<Offset>& ends = ends_.emplace();
+    for (std::size_t i = 0; i < check_.offsets().size(); ++i) {
       const PartitionOffsets& offsets = check_.offsets()[i];
-      ends_.push_back(offsets.last_stable);
+      ends.push_back(offsets.last_stable);
       if (offsets.last_stable < offsets.high_watermark) {
         WEIR_WARN("{} has an open transaction at offset {}; this export ends there",
                   check_.partitions()[i].to_string(), offsets.last_stable.value());
@@ -141,12 +146,12 @@ class ExportRun {
     }
   }
 
-  // Without following, a partition that was added during the export is left for the next one.
+  // A partition that was added after the ends were noted is left for the next cut or export.
   Offset end_of(std::size_t partition) const {
-    if (options_.follow) {
+    if (!ends_) {
       return Offset(INT64_MAX);
     }
-    return partition < ends_.size() ? ends_[partition] : Offset(0);
+    return partition < ends_->size() ? (*ends_)[partition] : Offset(0);
   }
 
   bool has_reached_end() const {
@@ -156,10 +161,60 @@ class ExportRun {
         return false;
       }
     }
-    return true;
+    return cuts_ == nullptr || !ends_ || partitions.size() >= ends_->size();
+  }
+
+  bool has_ended() const { return !options_.follow && has_reached_end(); }
+
+  // Commits are deferred from the first record of a step to its last.
+  Status commit_at_cut() {
+    if (cuts_ == nullptr) {
+      return {};
+    }
+    delivery_.defer_commits(ends_ && !has_reached_end());
+    return ends_ ? delivery_.commit() : Status();
+  }
+
+  Status take_latest_cut() {
+    if (Cut cut = cuts_->latest(); cut != ends_) {
+      ends_ = std::move(cut);
+      next_step_ = system_clock().monotonic() +
+                   std::min<Duration>(destination_.commit_interval(), std::chrono::years(1));
+    }
+    return commit_at_cut();
+  }
+
+  // Returns the next blocks, or waits for the next step.
+  Result<std::vector<RecordBlock>> poll() {
+    std::vector<RecordBlock> blocks;
+    if (cuts_ != nullptr && !delivery_.defers_commits()) {
+      const Duration early = next_step_ - system_clock().monotonic();
+      if (ends_ && early > Duration::zero()) {
+        wait_unless_stopped(std::min(early, kPollWait), options_.stop);
+        return blocks;
+      }
+      cuts_->await_other(ends_, ends_ ? kPollWait : Duration::zero());
+      WEIR_TRY(take_latest_cut());
+    }
+    if (has_reached_end()) {
+      return blocks;
+    }
+    for (RecordBlock& block : std::exchange(ahead_, {})) {
+      const std::uint32_t partition = block.assignment;
+      const bool is_due = delivery_.position().partitions[partition].next < end_of(partition);
+      if (is_due) {
+        source_->resume(partition);
+      }
+      (is_due ? blocks : ahead_).push_back(std::move(block));
+    }
+    if (!blocks.empty()) {
+      return blocks;
+    }
+    return source_->poll(kPollWait);
   }
 
   Status open_source() {
+    ahead_.clear();
     delivery_.set_growth(check_.growth());
     const ExportPosition& position = delivery_.position();
     std::vector<Offset> starts(position.partitions.size());
@@ -174,11 +229,11 @@ class ExportRun {
                          .known_partitions = position.grown_from,
                          .finished = delivered,
                          .warns_of_split_keys = !destination_.applies_tombstones()}));
-    if (options_.follow) {
+    if (options_.follow || !ends_) {
       return {};
     }
-    ends_.resize(starts.size(), Offset(0));
-    return source_->fit_ends(ends_);
+    ends_->resize(starts.size(), Offset(0));
+    return source_->fit_ends(*ends_);
   }
 
   void forget_passed_growth() {
@@ -190,12 +245,16 @@ class ExportRun {
   }
 
   Status read_topic() {
+    if (cuts_ != nullptr) {
+      ends_ = cuts_->latest();
+    }
     WEIR_TRY(open_source());
     WEIR_TRY(redrives_.start(check_.growth()));
+    WEIR_TRY(commit_at_cut());
     MonotonicTime checked_at = system_clock().monotonic();
     MonotonicTime active_at = checked_at;
-    while (!options_.stop.stop_requested() && !has_reached_end()) {
-      WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(kPollWait));
+    while (!options_.stop.stop_requested() && !has_ended()) {
+      WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, poll());
       WEIR_TRY_ASSIGN(const bool is_doubtful, needs_check(blocks));
       if (is_doubtful) {
         // The check fails, or accepts the horizon or the history and reads again.
@@ -206,19 +265,29 @@ class ExportRun {
       const Status failure = trim(blocks);
       WEIR_TRY(delivery_.deliver(blocks));
       forget_passed_growth();
+      WEIR_TRY(commit_at_cut());
       const MonotonicTime now = system_clock().monotonic();
       active_at = blocks.empty() ? active_at : now;
       if (!failure.ok() ||
           now - checked_at >= std::clamp<Duration>((now - active_at) / 4, kTopicCheckIntervalMin,
                                                    kTopicCheckIntervalMax)) {
         WEIR_TRY(check_topic(failure));
-        WEIR_TRY(redrives_.catch_up_if_due(check_.growth()));
+        WEIR_TRY(check_progress(now - active_at));
         checked_at = system_clock().monotonic();
       }
       WEIR_TRY(delivery_.commit_if_due());
       report_progress();
     }
     return {};
+  }
+
+  // Redriven records have commits of their own, so they wait for the end of a step. A step cannot
+  // end if its topic was truncated or has grown since the cut, so a later cut replaces that one.
+  Status check_progress(Duration idle) {
+    if (!delivery_.defers_commits()) {
+      return redrives_.catch_up_if_due(check_.growth());
+    }
+    return options_.follow && idle >= kTopicCheckIntervalMin ? take_latest_cut() : Status();
   }
 
   Result<bool> needs_check(std::span<const RecordBlock> blocks) {
@@ -229,8 +298,8 @@ class ExportRun {
     return has_new_history ? true : check_.may_lack_tombstones(delivery_.position(), blocks);
   }
 
-  // Removes the records behind the end, and all blocks from the first failed one, whose error it
-  // returns.
+  // Sets the records behind the end aside. Removes all blocks from the first failed one, whose error
+  // it returns.
   Status trim(std::vector<RecordBlock>& blocks) {
     for (auto block = blocks.begin(); block != blocks.end(); ++block) {
       Status status = block->status;
@@ -242,7 +311,10 @@ class ExportRun {
         blocks.erase(block, blocks.end());
         return status;
       }
-      if (const Offset end = end_of(block->assignment); block->next_offset >= end) {
+      const Offset end = end_of(block->assignment);
+      if (options_.follow ? block->next_offset > end : block->next_offset >= end) {
+        std::erase_if(ahead_.emplace_back(*block).records,
+                      [end](const RecordView& one) { return one.offset < end; });
         std::erase_if(block->records, [end](const RecordView& one) { return one.offset >= end; });
         block->next_offset = end;
         source_->pause(block->assignment);
@@ -261,12 +333,14 @@ class ExportRun {
     }
     WEIR_TRY(delivery_.commit());
     move_to(std::move(now));
+    WEIR_TRY(commit_at_cut());
     return open_source();
   }
 
   Backend& log_;
   ExportDestination& destination_;
   const ExportOptions& options_;
+  Cuts* const cuts_;  // null unless it runs in steps
   ExportProgress progress_;
   PositionCheck check_;
   Delivery delivery_;
@@ -276,7 +350,9 @@ class ExportRun {
   // Reveals a loss while the destination has no position yet.
   std::optional<ExportPosition> fresh_start_;
   std::optional<Uuid> ends_topic_id_;
-  std::vector<Offset> ends_;
+  Cut ends_;
+  std::vector<RecordBlock> ahead_;  // behind the ends; their partitions are paused
+  MonotonicTime next_step_{};
 
   Outage outage_{options_.outage_max, options_.follow, options_.retry_backoff_max};
   std::uint64_t committed_at_pause_ = 0;
@@ -303,12 +379,18 @@ Status check_export_options(const ExportOptions& options) {
 }
 
 }  // namespace
+
+Result<ExportProgress> run_export_in_steps(Backend& log, ExportDestination& destination,
+                                           const ExportOptions& options, Cuts* cuts) {
+  WEIR_TRY(check_export_options(options));
+  return ExportRun(log, destination, options, cuts).run();
+}
+
 }  // namespace exporting
 
 Result<ExportProgress> run_export(Backend& log, ExportDestination& destination,
                                   const ExportOptions& options) {
-  WEIR_TRY(exporting::check_export_options(options));
-  return exporting::ExportRun(log, destination, options).run();
+  return exporting::run_export_in_steps(log, destination, options, nullptr);
 }
 
 }  // namespace weir

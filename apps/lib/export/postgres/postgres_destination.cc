@@ -44,6 +44,7 @@ class PostgresDestination final : public ExportDestination {
   }
   Duration commit_interval() const override { return options_.commit_interval; }
   bool accepts_redrives() const override { return true; }
+  bool supports_steps() const override { return true; }
   bool applies_tombstones() const override {
     return options_.mode == PostgresDestinationOptions::Mode::kUpsert;
   }

@@ -1,4 +1,5 @@
 #include "apps/lib/export/core/outage.h"
+#include "apps/lib/import/core/import_gate.h"
 #include "apps/lib/import/core/import_reporter.h"
 #include "apps/lib/import/core/topic_writer.h"
 
@@ -22,10 +23,11 @@ using State = ImportReporter::State;
 // Reads the source, and starts again from the stored position after each outage.
 class ImportRun {
  public:
-  ImportRun(Backend& log, ImportSource& source, const ImportOptions& options)
+  ImportRun(Backend& log, ImportSource& source, const ImportOptions& options, ImportGate& gate)
       : log_(log),
         source_(source),
         options_(options),
+        gate_(gate),
         reporter_(log, source, options),
         outage_(options.outage_max, options.follow),
         resyncs_(options.resync) {}
@@ -89,6 +91,7 @@ class ImportRun {
     if (std::exchange(is_responsible_, false)) {
       WEIR_WARN("{}; this one waits until it has ended", error.message());
     }
+    gate_.set_standby(true);
     progress_.has_started = true;
     report_progress();
     exporting::wait_unless_stopped(std::min(wait, kStandbyCheck), options_.stop);
@@ -122,6 +125,7 @@ class ImportRun {
   Status open() {
     WEIR_TRY(resyncs_ ? Status() : check_free());
     is_responsible_ = true;
+    gate_.set_standby(false);
     const PositionPlace place = ImportRecord::place_of(options_.name);
     WEIR_TRY_ASSIGN(auto fenced,
                     FencedWriter::open(log_, place,
@@ -142,11 +146,27 @@ class ImportRun {
     return source_.open(options_.name, stored ? std::optional(stored->position) : std::nullopt);
   }
 
+  Result<bool> is_consistent() {
+    return writer_->has_uncommitted() ? Result<bool>(false) : source_.is_consistent();
+  }
+
+  Result<std::optional<std::string>> read() {
+    WEIR_TRY_ASSIGN(const bool arrives, gate_.awaits_import() ? is_consistent() : false);
+    if (arrives) {
+      gate_.arrive({writer_->topics(), source_.stalled_topics()});
+    }
+    if (gate_.pass(kReadWait)) {
+      return source_.read(*writer_, kReadWait);
+    }
+    WEIR_TRY(source_.keep_alive());
+    return std::optional<std::string>();
+  }
+
   Status attempt() {
     WEIR_TRY(open());
     MonotonicTime checked_at = system_clock().monotonic();
     while (!options_.stop.stop_requested() && !progress_.is_complete) {
-      WEIR_TRY_ASSIGN(const std::optional<std::string> position, source_.read(*writer_, kReadWait));
+      WEIR_TRY_ASSIGN(const std::optional<std::string> position, read());
       if (const MonotonicTime now = system_clock().monotonic();
           now - checked_at >= kImportTopicsCheck) {
         WEIR_TRY(writer_->check_topics());
@@ -159,6 +179,9 @@ class ImportRun {
       }
       progress_.has_started = true;
       progress_.is_complete = !options_.follow && source_.is_caught_up();
+      if (progress_.is_complete && source_.supports_steps()) {
+        WEIR_TRY_ASSIGN(progress_.is_complete, is_consistent());
+      }
       if (!progress_.is_paused) {
         outage_.end();
         reporter_.report(State::kRunning);
@@ -194,6 +217,7 @@ class ImportRun {
   Backend& log_;
   ImportSource& source_;
   const ImportOptions& options_;
+  ImportGate& gate_;
   ImportReporter reporter_;
   exporting::Outage outage_;
   std::optional<TopicWriter> writer_;
@@ -219,12 +243,19 @@ Status check_import_name(const std::string& name) {
 }
 
 }  // namespace
+
+Result<ImportProgress> run_gated_import(Backend& log, ImportSource& source,
+                                        const ImportOptions& options, ImportGate& gate) {
+  WEIR_TRY(check_import_name(options.name));
+  return ImportRun(log, source, options, gate).run();
+}
+
 }  // namespace importing
 
 Result<ImportProgress> run_import(Backend& log, ImportSource& source,
                                   const ImportOptions& options) {
-  WEIR_TRY(importing::check_import_name(options.name));
-  return importing::ImportRun(log, source, options).run();
+  importing::ImportGate open_gate;
+  return importing::run_gated_import(log, source, options, open_gate);
 }
 
 void add_import_metrics(const std::string& name, const ImportProgress& progress,

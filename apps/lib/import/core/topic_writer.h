@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 namespace weir::importing {
@@ -29,6 +30,12 @@ class TopicWriter final : public ImportWriter {
 
   // Accepts that the known topics have lost records. Call it before any is opened.
   void start_over() { former_ = std::exchange(record_.topics, {}); }
+  bool has_uncommitted() const { return uncommitted_ > 0; }
+  // All that the import has ever opened.
+  std::vector<std::string> topics() const {
+    const auto names = std::views::keys(record_.topics);
+    return {names.begin(), names.end()};
+  }
   // Returns the number of records.
   Result<std::uint64_t> commit(std::string position);
   // Errors: kOffsetOutOfRange if an open topic was recreated or restored.

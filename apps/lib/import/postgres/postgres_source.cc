@@ -71,6 +71,7 @@ class PostgresSource final : public ImportSource {
   }
 
   bool is_caught_up() const override { return reader_ && reader_->is_caught_up(); }
+  bool supports_steps() const override { return true; }
   Result<bool> is_consistent() override { return reader_ ? reader_->is_consistent() : false; }
   Status keep_alive() override { return reader_ ? reader_->keep_alive() : Status(); }
   std::vector<std::string> stalled_topics() const override {

@@ -37,7 +37,8 @@ struct UserTopics {
   bool merges_partitions = false;
   std::string time_zone;                  // of a calendar window; empty if there is none
   std::vector<std::string> timer_stores;  // those of the program's own timers
-  bool has_indirect_lanes = false;        // some lanes read a topic that the topology writes
+  bool has_lanes = false;
+  bool has_indirect_lanes = false;  // some lanes read a topic that the topology writes
 };
 
 UserTopics user_topics(const Topology& topology);

@@ -150,6 +150,9 @@ class ExportDestination {
   /// Returns whether redriven records may be written. They have their original offsets, which are
   /// below the committed ones, and the destination must store all of `ExportPosition::to_json()`.
   virtual bool accepts_redrives() const { return false; }
+  /// Returns whether one commit can hold any number of records. A program with imports then commits
+  /// only consistent results, and ignores `Written::wants_commit` (`docs/reference/guarantees.md`).
+  virtual bool supports_steps() const { return false; }
 };
 
 }  // namespace weir

@@ -69,6 +69,10 @@ class ImportSource {
   /// Returns whether it has returned a position after everything that it held at `open()`.
   virtual bool is_caught_up() const = 0;
 
+  /// Returns whether a program may stop calling `read()` for up to a minute, to run its jobs in steps
+  /// (`docs/reference/guarantees.md`). The source's topics must then begin with `import_name` and a
+  /// dot. The next three functions serve the steps.
+  virtual bool supports_steps() const { return false; }
   /// Returns whether the records up to the last position show a state that the source has had. They
   /// do not during a copy, for example. A program updates its exported tables only at such
   /// positions.
