@@ -159,8 +159,9 @@ class Revenue(ImportCase):
 
     def test_an_input_from_elsewhere_ends_the_steps(self):
         for number, topic in enumerate(("people", "shop.people"), 1):
+            self.weir("topic", "create", topic)
             self.weir("produce", topic, "--key-separator", "|", stdin=(
-                f'{{"id":1}}|{{"op":"c","after":{{"country":"c{number}"}}}}\n'))
+                f'{{"id":1}}|{{"op":"c","after":{{"country":"c{number}"}}}}\n').encode())
             process = self.start(*self.command("revenue", "--application-id", topic, "--topic",
                                                f"shop.public.customers={topic}"))
             self.wait_while_running(process, lambda row=f"c{number}|450": row in self.derived_rows())
