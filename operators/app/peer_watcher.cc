@@ -1,5 +1,7 @@
 #include "operators/app/peer_watcher.h"
 
+#include "operators/plan/record_path.h"
+
 #include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/murmur2.h>
@@ -42,6 +44,24 @@ PlacementGuard* guard_of_store(const AppCore& core, const SubTopology& part,
   return nullptr;
 }
 
+// The stores of processors, and those behind assume_partitioned().
+std::set<std::string> stores_with_chosen_keys(const Plan& plan) {
+  std::set<std::string> stores;
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    const PlanNode& node = plan.nodes[id];
+    if (node.order_use == OrderUse::kProcessor && !node.is_keyed_function) {
+      stores.insert(node.stores.begin(), node.stores.end());
+    }
+    const auto follows = node.assumes_partitioned ? nodes_from(plan, id) : std::vector<bool>();
+    for (NodeId later = 0; later < follows.size(); ++later) {
+      if (follows[later]) {
+        stores.insert(plan.nodes[later].stores.begin(), plan.nodes[later].stores.end());
+      }
+    }
+  }
+  return stores;
+}
+
 std::string checkpoint_name(const StorePool::Id& id) {
   return fmt::format("{}-{}", id.first, id.second.value());
 }
@@ -65,8 +85,12 @@ PeerWatcher::PeerWatcher(AppCore& core, StoreRegistry& registry, RunRecorder& re
       registry_(registry),
       recorder_(recorder),
       standbys_(core.backend(), core.stores(), core.environment().clock) {
+  const std::set<std::string> chosen = stores_with_chosen_keys(core.plan());
   for (const SubTopology& part : core.plan().sub_topologies) {
     for (const std::string& store : part.stores) {
+      if (chosen.contains(store)) {
+        registry.doubt_keys(store);
+      }
       if (PlacementGuard* guard = guard_of_store(core, part, store)) {
         registry.set_locator(store, [guard](ByteView key) { return guard->locate(key); });
       }

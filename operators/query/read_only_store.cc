@@ -56,7 +56,11 @@ class LiveRows final : public internal::PartitionedRows {
     if (const std::optional<PartitionId> home = registry_.locate(name_, key, partitions_)) {
       std::erase_if(possible, [&](std::int32_t partition) { return partition != home->value(); });
     }
-    return possible.empty() ? Status() : registry_.remote_error(name_, possible);
+    if (!possible.empty()) {
+      return registry_.remote_error(name_, possible);
+    }
+    registry_.note_denial(name_);
+    return {};
   }
 
  private:

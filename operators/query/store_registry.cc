@@ -3,6 +3,7 @@
 #include "operators/commit/session_keys.h"
 
 #include <weir/runtime/internal/error_text.h>
+#include <weir/runtime/logger.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/format.h>
@@ -138,6 +139,21 @@ std::optional<PartitionId> StoreRegistry::locate(const std::string& name, ByteVi
   const auto found = locators_.find(name);
   return found != locators_.end() && found->second ? found->second(key)
                                                    : partition_for_key(key, partitions);
+}
+
+void StoreRegistry::doubt_keys(const std::string& name) {
+  const MutexLock lock(mutex_);
+  stores_.at(name).warns_of_denial = true;
+}
+
+void StoreRegistry::note_denial(const std::string& name) {
+  if (const MutexLock lock(mutex_); !std::exchange(stores_.at(name).warns_of_denial, false)) {
+    return;
+  }
+  WEIR_WARN(
+      "a query has reported a key of store {} as absent, which is certain only if the store's keys "
+      "are those of the input records; otherwise ask every instance application={}",
+      name, application_id_);
 }
 
 Error StoreRegistry::remote_error(const std::string& name,

@@ -62,6 +62,10 @@ class StoreRegistry {
   void set_locator(const std::string& name, Locator locator);
   std::optional<PartitionId> locate(const std::string& name, ByteView key,
                                     std::int32_t partitions) const;
+  // The program chooses the keys of this store, so its locator may not apply to them.
+  void doubt_keys(const std::string& name);
+  // A query has relied on the locator to report a key as absent. Warns once for such a store.
+  void note_denial(const std::string& name);
 
   std::vector<StoreDescription> describe() const;
   // Why a query cannot answer for a key that may be in `skipped`, partitions that were remote:
@@ -90,6 +94,7 @@ class StoreRegistry {
     std::int32_t partitions = 0;
     std::map<std::int32_t, Slot> slots = {};
     std::map<std::int32_t, std::string> owners = {};
+    bool warns_of_denial = false;
 
     bool is_remote(std::int32_t partition) const;
   };

@@ -1,4 +1,5 @@
 #include "tests/operators/support/shared_log_world.h"
+#include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
 #include <weir/operators/lanes.h>
@@ -21,12 +22,17 @@ constexpr int kKeys = 60;
 constexpr Topic<Text, Text> kCustomers{"customers"};
 constexpr KvStore<Text, Text> kRows{"rows"};
 
-enum class Holder : std::uint8_t { kTable, kLanes };
+enum class Holder : std::uint8_t { kTable, kLanes, kOtherKeys };
 
 Topology rows_in(Holder holder) {
   StreamBuilder builder;
   if (holder == Holder::kTable) {
     builder.table_from(kCustomers, kRows);
+  } else if (holder == Holder::kOtherKeys) {
+    builder.from(kCustomers)
+        .map([](const Text& key, const Text& row) { return std::pair(row, key); })
+        .assume_partitioned()
+        .to_table(kRows);
   } else {
     builder.from(kCustomers)
         .in_lanes(Lanes<Text, Text, Text>{"rows"},
@@ -59,12 +65,12 @@ struct RemoteQueries : ::testing::TestWithParam<Holder> {
     world.create("out", 1);
   }
 
-  void start() {
+  void start(Holder holder = GetParam()) {
     for (const Text name : {"a", "b", "c"}) {
       AppOptions options = world.options();
       options.state_dir = "/" + name;
       options.application_server = name + ":80";
-      apps[name + ":80"] = world.make_app(rows_in(GetParam()), options);
+      apps[name + ":80"] = world.make_app(rows_in(holder), options);
       ASSERT_TRUE(succeeds(apps[name + ":80"]->start()));
     }
     run();
@@ -111,7 +117,22 @@ struct RemoteQueries : ::testing::TestWithParam<Holder> {
 INSTANTIATE_TEST_SUITE_P(Holders, RemoteQueries, ::testing::Values(Holder::kTable, Holder::kLanes));
 
 TEST_P(RemoteQueries, FindTheKeysOfTheJavaClient) {
+  const testing::CapturedLog log;
   expect_the_row_or_its_owner(by_murmur2);
+  EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("as absent")));
+}
+
+using QueriesOfOtherKeys = RemoteQueries;
+
+TEST_F(QueriesOfOtherKeys, WarnThatAnAbsentKeyCanBeElsewhere) {
+  const testing::CapturedLog log;
+  start(Holder::kOtherKeys);
+  write(by_murmur2);
+  run();
+  for (int i = 0; i < kKeys; ++i) {
+    ask("a:80", "row " + std::to_string(i));
+  }
+  EXPECT_THAT(log.text(), HasSubstr("has reported a key of store rows as absent"));
 }
 
 TEST_P(RemoteQueries, FindTheKeysOfLibrdkafka) {
