@@ -157,6 +157,15 @@ class Revenue(ImportCase):
         self.stop(process)
         self.assert_consistent()
 
+    def test_a_table_that_is_no_longer_published_keeps_the_last_result(self):
+        self.record_states()
+        self.sql(transaction("ALTER PUBLICATION weir DROP TABLE customers; UPDATE customers SET country = 'Chad';"
+                             "UPDATE orders SET cents = 1"))
+        self.assert_fails(1, "customers", program="revenue", arguments=("--until-end",))
+        self.sql("ALTER PUBLICATION weir ADD TABLE customers")
+        self.run_program("revenue", "--until-end")
+        self.assertEqual(self.states(), ["=(France,450)(Peru,300)", "=(Chad,3)"])
+
     def test_an_input_from_elsewhere_ends_the_steps(self):
         for number, topic in enumerate(("people", "shop.people"), 1):
             self.weir("topic", "create", topic)

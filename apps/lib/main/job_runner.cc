@@ -97,6 +97,7 @@ Status JobRunner::start_inputs(Backend& log, const std::vector<std::string>& inp
   }
   if (!follows_) {
     threads_.clear();
+    WEIR_TRY(steps_.await_ended_imports(log.admin(), stop_.get_token()));
   }
   const auto is_missing = [&log](const std::string& topic) {
     return !log.admin().describe_topic(topic).ok();

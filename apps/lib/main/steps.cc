@@ -32,6 +32,11 @@ std::string foreign_topic(const std::string& topic) {
   return fmt::format("no import of this program writes topic {}", topic);
 }
 
+std::string delay_text(std::string_view cause) {
+  return fmt::format("the exported tables keep their last consistent result: {}; see `weir status`",
+                     cause);
+}
+
 // Why the export cannot run in steps; empty if it can.
 std::string step_obstacle(const Job& exporter, std::span<const Job> jobs,
                           const internal::UserTopics& topics) {
@@ -66,6 +71,18 @@ void warn_of_eventual_results(const Job& job, const std::string& reason) {
   WEIR_WARN(
       "the export of {} is eventually consistent and can show part of a transaction, because {}",
       job.export_options.topic, reason);
+}
+
+// A record behind a cut can make the cleaner remove one before it.
+void warn_of_compaction(Admin& admin, const std::string& name) {
+  Result<TopicDescription> topic = admin.describe_topic(name);
+  if (topic.ok() && topic->config["cleanup.policy"].find("compact") != std::string::npos &&
+      topic->config.try_emplace("min.compaction.lag.ms", "0").first->second == "0") {
+    WEIR_WARN(
+        "topic {} can be compacted before it is exported, which makes its table inconsistent; set "
+        "its min.compaction.lag.ms above the longest delay of the export",
+        name);
+  }
 }
 
 Result<std::vector<PartitionOffsets>> offsets_of_topic(Admin& admin, const std::string& name) {
@@ -155,6 +172,9 @@ void Steps::note_input() {
 // An error that lasts also stops the pipeline or a job, which explain it better.
 void Steps::run(Admin& admin, App& app, const std::stop_token& stop) {
   const std::stop_callback wake(stop, [this] { bell_.ring(); });
+  for (const auto& [job, cuts] : cuts_) {
+    warn_of_compaction(admin, job->export_options.topic);
+  }
   while (!stop.stop_requested()) {
     const MonotonicTime began = system_clock().monotonic();
     if (!has_input_ && suspension_.empty() && !has_new_output(admin)) {
@@ -198,10 +218,7 @@ Result<Steps::Delay> Steps::step(Admin& admin, App& app, const std::stop_token& 
       return fmt::format("import {} is copying, reading a large transaction, or paused",
                          job->import_options.name);
     }
-    if (const auto stalled = std::ranges::find_first_of(inputs_, arrival->stalled_topics);
-        stalled != inputs_.end()) {
-      return fmt::format("the import of topic {} has stalled", *stalled);
-    }
+    WEIR_TRY(check_stalls(*arrival));
     for (const std::string& topic : arrival->topics) {
       foreign.erase(topic);
     }
@@ -220,6 +237,31 @@ Result<Steps::Delay> Steps::step(Admin& admin, App& app, const std::stop_token& 
     WEIR_WARN("the exported tables are consistent again");
   }
   return Delay();
+}
+
+Status Steps::check_stalls(const importing::ImportGate::Arrival& arrival) const {
+  const auto stalled = std::ranges::find_first_of(inputs_, arrival.stalled_topics);
+  if (stalled == inputs_.end()) {
+    return {};
+  }
+  return Error(Errc::kUnavailable,
+               fmt::format("input topic {} no longer follows its table", *stalled));
+}
+
+Status Steps::await_ended_imports(Admin& admin, const std::stop_token& stop) {
+  for (auto& [job, gate] : gates_) {
+    const auto arrival = gate.await_arrival(Duration::zero());
+    if (!arrival || !has_exports()) {
+      return {};
+    }
+    if (const Status current = check_stalls(*arrival); !current.ok()) {
+      return Error(current.error().code(), delay_text(current.error().message()));
+    }
+  }
+  await_condition([&] { return are_readable(admin, inputs_); }, stop)
+      .status()
+      .ignore("the pipeline reports an input that is missing or hidden");
+  return {};
 }
 
 // A crashed instance keeps the group from being stable, so it does not count.
@@ -264,12 +306,13 @@ Status Steps::cut(Admin& admin) {
 }
 
 Steps::Delay Steps::suspend(const std::string& reason) {
-  if (std::exchange(suspension_, reason) != reason) {
-    for (auto& [job, cuts] : cuts_) {
+  for (auto& [job, cuts] : cuts_) {
+    if (suspension_ != reason) {
       warn_of_eventual_results(*job, reason);
-      cuts.publish(std::nullopt);
     }
+    cuts.publish(std::nullopt);
   }
+  suspension_ = reason;
   return {};
 }
 
@@ -281,8 +324,7 @@ void Steps::report(const Delay& delay, MonotonicTime began) {
     }
   } else if (system_clock().monotonic() - current_at_.load() >= kStepDelayWarned &&
              !std::exchange(has_warned_of_delay_, true)) {
-    WEIR_WARN("the exported tables keep their last consistent result: {}; see `weir status`",
-              delay);
+    WEIR_WARN("{}", delay_text(delay));
   }
 }
 

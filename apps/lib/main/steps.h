@@ -33,6 +33,8 @@ class Steps {
   void note_input();
   // Takes steps until the stop.
   void run(Admin& admin, App& app, const std::stop_token& stop);
+  // A run to the end is one step: this follows its imports, and cut() its pipeline.
+  Status await_ended_imports(Admin& admin, const std::stop_token& stop);
   // Lets the exports read what their topics hold now. Requires: the pipeline is drained.
   Status cut(Admin& admin);
   void collect_metrics(std::vector<MetricSample>& samples) const;
@@ -43,6 +45,7 @@ class Steps {
 
   Result<Delay> step(Admin& admin, App& app, const std::stop_token& stop);
   bool has_new_output(Admin& admin);
+  Status check_stalls(const importing::ImportGate::Arrival& arrival) const;
   std::string rival(Admin& admin, const App& app);
   Result<bool> drain(Admin& admin, App& app, const std::stop_token& stop);
   Delay suspend(const std::string& reason);

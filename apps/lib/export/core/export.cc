@@ -124,9 +124,13 @@ class ExportRun {
   }
 
   void move_to(ExportPosition position) {
-    if (std::exchange(ends_topic_id_, position.topic_id) != position.topic_id ||
-        position.history != delivery_.position().history) {
+    const std::optional<Uuid> known = std::exchange(ends_topic_id_, position.topic_id);
+    if (known != position.topic_id || position.history != delivery_.position().history) {
       note_ends();
+      if (known && cuts_ != nullptr && options_.follow) {  // the cut has offsets of other records
+        ends_.emplace();
+        cuts_->publish(ends_);
+      }
     }
     delivery_.move_to(std::move(position));
   }
@@ -233,7 +237,11 @@ class ExportRun {
       return {};
     }
     ends_->resize(starts.size(), Offset(0));
-    return source_->fit_ends(*ends_);
+    const Cut wanted = ends_;
+    WEIR_TRY(source_->fit_ends(*ends_));
+    return cuts_ == nullptr || ends_ == wanted
+               ? Status()
+               : Error(Errc::kUnavailable, fmt::format("topic {} is growing", options_.topic));
   }
 
   void forget_passed_growth() {
@@ -282,7 +290,7 @@ class ExportRun {
   }
 
   // Redriven records have commits of their own, so they wait for the end of a step. A step cannot
-  // end if its topic was truncated or has grown since the cut, so a later cut replaces that one.
+  // end if its topic has grown since the cut, so a later cut replaces that one.
   Status check_progress(Duration idle) {
     if (!delivery_.defers_commits()) {
       return redrives_.catch_up_if_due(check_.growth());

@@ -107,7 +107,7 @@ bool OffsetsRow::has_lost_takeover(const Stored& row) const {
 Status OffsetsRow::take_over(const Stored& row) {
   // CREATE TABLE IF NOT EXISTS alone would need the privilege even if the table exists.
   if (!row.has_offsets_table) {
-    WEIR_TRY(lock_table_creation(connection_));
+    WEIR_TRY(lock_table_creation(connection_, offsets_));
     WEIR_TRY(connection_.execute(fmt::format(
         "CREATE TABLE IF NOT EXISTS {} (table_name text, topic text, owner text NOT NULL, "
         "relation regclass, position jsonb, PRIMARY KEY (table_name, topic))",

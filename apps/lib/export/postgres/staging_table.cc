@@ -11,12 +11,6 @@ bool is_among(const std::vector<std::size_t>& columns, std::size_t column) {
   return std::ranges::find(columns, column) != columns.end();
 }
 
-// TRUNCATE creates files and changes the catalog, which costs as much as deleting some 1,000 rows.
-Status clear_staging_table(Connection& connection, const CopiedRows& rows) {
-  return connection.execute(
-      fmt::format("{} {}", rows.count > 1000 ? "TRUNCATE" : "DELETE FROM", kStagingTable));
-}
-
 // In its statements, "target" is a row of the table and "excluded" a staged one.
 //
 // Within a partition, the offset orders a key's records. After an ordered growth, a record replaces
@@ -188,7 +182,6 @@ Result<std::int64_t> append_staged(Connection& connection, const TableName& tabl
           "INSERT INTO {0} ({1}) OVERRIDING SYSTEM VALUE SELECT {1} FROM {2} ORDER BY {3}",
           table.sql(), column_list(layout, rows.columns), kStagingTable,
           quote_identifier(kRowNumberColumn))));
-  WEIR_TRY(clear_staging_table(connection, rows));
   return static_cast<std::int64_t>(rows.count) - written.affected();
 }
 
@@ -197,7 +190,6 @@ Result<std::int64_t> upsert_staged(Connection& connection, const TableName& tabl
   Upsert upsert(connection, table, mapper, rows);
   WEIR_TRY_ASSIGN(const std::int64_t undeleted, upsert.delete_rows());
   WEIR_TRY_ASSIGN(const std::int64_t unwritten, upsert.write_rows());
-  WEIR_TRY(clear_staging_table(connection, rows));
   return undeleted + unwritten;
 }
 

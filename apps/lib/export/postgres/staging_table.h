@@ -26,7 +26,7 @@ struct CopiedRows {
   std::span<const std::int32_t> earlier_partition_counts;
 };
 
-// Both move the staged rows to the table, and return how many changes a trigger or a policy
+// Both copy the staged rows to the table, and return how many changes a trigger or a policy
 // discarded.
 Result<std::int64_t> append_staged(Connection& connection, const TableName& table,
                                    const TableLayout& layout, const CopiedRows& rows);

@@ -190,14 +190,15 @@ Result<TableLayout> read_layout(Connection& connection, const TableName& name) {
   return layout;
 }
 
-Status lock_table_creation(Connection& connection) {
-  // The key is "weir" in ASCII.
-  return connection.execute("SELECT pg_advisory_xact_lock(2003134834, 1)");
+Status lock_table_creation(Connection& connection, const TableName& name) {
+  // The first key is "weir" in ASCII.
+  return connection.execute(
+      fmt::format("SELECT pg_advisory_xact_lock(2003134834, {})", crc32c(name.sql()) / 2));
 }
 
 Status create_table(Connection& connection, const TableName& name,
                     const std::vector<NewColumn>& columns) {
-  WEIR_TRY(lock_table_creation(connection));
+  WEIR_TRY(lock_table_creation(connection, name));
   return connection.execute(fmt::format("CREATE TABLE {0} ({1}); COMMENT ON TABLE {0} IS '{2}'",
                                         name.sql(), column_definitions(columns, ""),
                                         kTableComment));

@@ -84,7 +84,7 @@ Status create_table(Connection& connection, const TableName& name,
 Status add_columns(Connection& connection, const TableName& name,
                    const std::vector<NewColumn>& columns);
 // Waits until no other export is creating a table, and keeps them out until the transaction ends.
-Status lock_table_creation(Connection& connection);
+Status lock_table_creation(Connection& connection, const TableName& name);
 
 // The SQL type of a new column.
 std::string_view type_for(const SchemaField& field);

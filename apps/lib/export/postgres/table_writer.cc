@@ -73,6 +73,7 @@ Result<std::size_t> TableWriter::write(std::span<const ExportRecord> records,
     const Status loaded = load(records.first(std::min(records.size(), records_max_)));
     if (loaded.ok()) {
       WEIR_TRY(connection_.execute("RELEASE weir_copy"));
+      WEIR_TRY(is_staged() ? clear_stage() : Status());
       records_max_ = std::min(records_max_, kCopyRecordsMax) * 2;
       return rows_.count;
     }
@@ -181,6 +182,17 @@ Status TableWriter::finish_copy() {
   return {};
 }
 
+// TRUNCATE costs as much as deleting some 1,000 rows, but deleted rows are scanned until the commit.
+// Under a savepoint, it would keep each old file until then.
+Status TableWriter::clear_stage() {
+  dead_staged_rows_ += rows_.count;
+  if (dead_staged_rows_ <= 1000) {
+    return connection_.execute(fmt::format("DELETE FROM {}", kStagingTable));
+  }
+  dead_staged_rows_ = 0;
+  return connection_.execute(fmt::format("TRUNCATE {}", kStagingTable));
+}
+
 Status TableWriter::extend_table(const ExportRecord& record) {
   WEIR_TRY_ASSIGN(const std::vector<NewColumn> missing, mapper_->missing_columns(record));
   if (missing.empty()) {
@@ -227,6 +239,7 @@ Status TableWriter::start_copy() {
     has_changed_tables_ = true;
     WEIR_TRY(create_staging_table(connection_, table_, mapper_->layout()));
     has_stage_ = true;
+    dead_staged_rows_ = 0;
   }
   return connection_.execute(fmt::format("COPY {} ({}, {}, {}) FROM STDIN", kStagingTable, columns,
                                          quote_identifier(kRowNumberColumn),

@@ -50,6 +50,7 @@ class TableWriter {
   bool has_same_columns(const ExportRecord& record) const;
   Status start_copy();
   Status finish_copy();
+  Status clear_stage();
   Status append_row(const ExportRecord& record);
   // Appends the row only if it can join the present COPY.
   bool try_append(const ExportRecord& record);
@@ -63,6 +64,7 @@ class TableWriter {
   bool has_changed_tables_ = false;  // under the present savepoint
   bool has_added_columns_ = false;
   bool has_warned_of_discards_ = false;
+  std::size_t dead_staged_rows_ = 0;
   std::size_t records_max_ = SIZE_MAX;
 
   // Of the present COPY.

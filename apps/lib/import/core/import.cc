@@ -73,7 +73,9 @@ class ImportRun {
   }
 
   Status pause(const Error& error) {
-    if (use_ == ImportSource::Use::kTaken && error.code() == Errc::kLocked) {
+    const bool is_standby = use_ == ImportSource::Use::kTaken && error.code() == Errc::kLocked;
+    gate_.set_standby(is_standby);
+    if (is_standby) {
       return stand_by(error);
     }
     WEIR_TRY_ASSIGN(const Duration wait, outage_.next_wait(error, "import"));
@@ -91,7 +93,6 @@ class ImportRun {
     if (std::exchange(is_responsible_, false)) {
       WEIR_WARN("{}; this one waits until it has ended", error.message());
     }
-    gate_.set_standby(true);
     progress_.has_started = true;
     report_progress();
     exporting::wait_unless_stopped(std::min(wait, kStandbyCheck), options_.stop);
@@ -150,10 +151,12 @@ class ImportRun {
     return writer_->has_uncommitted() ? Result<bool>(false) : source_.is_consistent();
   }
 
+  void arrive() { gate_.arrive({writer_->topics(), source_.stalled_topics()}); }
+
   Result<std::optional<std::string>> read() {
     WEIR_TRY_ASSIGN(const bool arrives, gate_.awaits_import() ? is_consistent() : false);
     if (arrives) {
-      gate_.arrive({writer_->topics(), source_.stalled_topics()});
+      arrive();
     }
     if (gate_.pass(kReadWait)) {
       return source_.read(*writer_, kReadWait);
@@ -187,6 +190,10 @@ class ImportRun {
         reporter_.report(State::kRunning);
       }
       report_progress();
+    }
+    if (progress_.is_complete) {
+      gate_.close();
+      arrive();
     }
     return {};
   }
@@ -254,8 +261,8 @@ Result<ImportProgress> run_gated_import(Backend& log, ImportSource& source,
 
 Result<ImportProgress> run_import(Backend& log, ImportSource& source,
                                   const ImportOptions& options) {
-  importing::ImportGate open_gate;
-  return importing::run_gated_import(log, source, options, open_gate);
+  importing::ImportGate gate;
+  return importing::run_gated_import(log, source, options, gate);
 }
 
 void add_import_metrics(const std::string& name, const ImportProgress& progress,

@@ -86,7 +86,7 @@ class ImportGate {
   MonotonicTime standby_since_ WEIR_GUARDED_BY(mutex_) = MonotonicTime::max();
 };
 
-// Like run_import(), but it waits at the gate.
+// Like run_import(), but it waits at the gate. An import that reaches its end has arrived.
 Result<ImportProgress> run_gated_import(Backend& log, ImportSource& source,
                                         const ImportOptions& options, ImportGate& gate);
 
