@@ -1,5 +1,6 @@
 #include "apps/lib/export/core/decoded_batch.h"
 
+#include <weir/runtime/crc32c.h>
 #include <weir/runtime/endian.h>
 
 #include <fmt/format.h>
@@ -46,8 +47,25 @@ void DecodedBatch::keep_legacy_forms(bool keeps) {
 }
 
 void DecodedBatch::use_types(std::optional<ExportTypes> types) {
-  deleted_keys_.clear();  // the export starts again
   typed_ = types ? std::make_unique<Typed>(*std::move(types), registry_) : nullptr;
+}
+
+void DecodedBatch::continue_at(const ExportPosition& position) {
+  deleted_keys_.clear();
+  for (std::size_t i = 0; i < position.partitions.size(); ++i) {
+    const ExportPosition::Partition& at = position.partitions[i];
+    if (at.deleted_key && at.last < at.next) {  // unless the user has moved the position back
+      deleted_keys_[PartitionId(static_cast<std::int32_t>(i))] = *at.deleted_key;
+    }
+  }
+}
+
+std::optional<std::uint32_t> DecodedBatch::deleted_key(std::size_t index) const {
+  const RecordView& record = original(index);
+  if (keys_identify_rows_ || !records_[index].is_tombstone || record.value.is_null()) {
+    return std::nullopt;
+  }
+  return crc32c(record.key.view_or_empty());
 }
 
 Status DecodedBatch::add(PartitionId partition, const RecordView& record) {
@@ -89,11 +107,11 @@ Status DecodedBatch::add(PartitionId partition, const RecordView& record) {
 bool DecodedBatch::repeats_deletion(PartitionId partition, const RecordView& record,
                                     bool is_deletion) {
   if (is_deletion && !record.value.is_null()) {
-    deleted_keys_[partition] = record.key.view_or_empty();
+    deleted_keys_[partition] = crc32c(record.key.view_or_empty());
     return false;
   }
   const auto deleted = deleted_keys_.extract(partition);
-  return is_deletion && !deleted.empty() && deleted.mapped() == record.key.view_or_empty();
+  return is_deletion && !deleted.empty() && deleted.mapped() == crc32c(record.key.view_or_empty());
 }
 
 Status DecodedBatch::decode_key(const RecordView& record, ExportRecord& decoded) {

@@ -23,6 +23,8 @@ class DecodedBatch {
   void keep_legacy_forms(bool keeps);
   // The types replace the formats of the options. Requires: the batch is empty.
   void use_types(std::optional<ExportTypes> types);
+  // The next records follow this position. Requires: the batch is empty.
+  void continue_at(const ExportPosition& position);
   // Errors: kInvalidRecord; those of the schema registry. The record is then not added.
   Status add(PartitionId partition, const RecordView& record);
   // The caller writes and clears a full batch before it adds more.
@@ -30,6 +32,8 @@ class DecodedBatch {
   // Valid until the next add() or clear().
   std::span<const ExportRecord> records();
   const RecordView& original(std::size_t index) const { return *entries_[index].original; }
+  // ExportPosition::Partition::deleted_key after this record.
+  std::optional<std::uint32_t> deleted_key(std::size_t index) const;
   void clear();
 
  private:
@@ -81,7 +85,7 @@ class DecodedBatch {
   std::vector<Entry> entries_;
   std::vector<ExportMember> members_;
   std::deque<OtherForm> other_forms_;
-  std::map<PartitionId, std::string> deleted_keys_;  // by the last record, if it is such an event
+  std::map<PartitionId, std::uint32_t> deleted_keys_;  // deleted_key() of the last record
 };
 
 }  // namespace weir::exporting

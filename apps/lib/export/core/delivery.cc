@@ -73,6 +73,7 @@ void Delivery::set_growth(const internal::GrownTopic& topic) {
 }
 
 Status Delivery::deliver(std::span<const RecordBlock> blocks) {
+  batch_.continue_at(position_);
   for (const RecordBlock& block : blocks) {
     const PartitionId partition(static_cast<std::int32_t>(block.assignment));
     progress_.read += block.records.size();
@@ -157,7 +158,7 @@ Status Delivery::write_batch() {
     WEIR_ASSERT(written->records > 0 && written->records <= records.size() - done);
     for (const std::size_t end = done + written->records; done < end; ++done) {
       if (redrive_ || done + 1 == end || records[done + 1].partition != records[done].partition) {
-        pass(records[done].partition, batch_.original(done));
+        pass(records[done].partition, batch_.original(done), batch_.deleted_key(done));
       }
     }
     uncommitted_.exported += written->records;
@@ -192,13 +193,17 @@ Status Delivery::reject(PartitionId partition, const RecordView& record, const E
   return dead_letters_.is_full() ? commit() : Status();
 }
 
-void Delivery::pass(PartitionId partition, const RecordView& record) {
+void Delivery::pass(PartitionId partition, const RecordView& record,
+                    std::optional<std::uint32_t> deleted_key) {
   if (redrive_) {
     const RedrivenRecord& redriven = redrive_->record_of(record);
     position_.redriven[redrive_->topic][redriven.redrive_partition] = redriven.passed;
     return;
   }
   ExportPosition::Partition& at = position_.partitions[static_cast<std::size_t>(partition.value())];
+  if (record.offset >= at.next) {  // the last record of a block is passed twice
+    at.deleted_key = deleted_key;
+  }
   at.next = record.offset.next();
   at.last = record.offset;
   at.last_checksum = internal::record_checksum(record);

@@ -62,7 +62,8 @@ class Delivery {
   Status add(PartitionId partition, const RecordView& record);
   Status write_batch();
   Status reject(PartitionId partition, const RecordView& record, const Error& reason);
-  void pass(PartitionId partition, const RecordView& record);
+  void pass(PartitionId partition, const RecordView& record,
+            std::optional<std::uint32_t> deleted_key = {});
   Status check_if_due();
   void count_commit();
 

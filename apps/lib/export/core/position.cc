@@ -26,6 +26,18 @@ std::string redriven_member(const ExportPosition& position) {
   return stored.empty() ? "" : fmt::format(R"(,"redriven":{})", nlohmann::json(stored).dump());
 }
 
+using StoredDeletions = std::map<std::size_t, std::uint32_t>;
+
+std::string deleted_keys_member(const ExportPosition& position) {
+  StoredDeletions stored;
+  for (std::size_t i = 0; i < position.partitions.size(); ++i) {
+    if (const std::optional<std::uint32_t> key = position.partitions[i].deleted_key) {
+      stored[i] = *key;
+    }
+  }
+  return stored.empty() ? "" : fmt::format(R"(,"deleted_keys":{})", nlohmann::json(stored).dump());
+}
+
 Result<ExportPosition> position_from(const nlohmann::json& stored) {
   if (stored.at("version") !=
       (stored.contains("redriven") ? kRedrivenPositionVersion : kPositionVersion)) {
@@ -42,10 +54,14 @@ Result<ExportPosition> position_from(const nlohmann::json& stored) {
   if (!id.ok() || offsets.size() != horizons.size() || offsets.size() != lasts.size()) {
     return Error(Errc::kCorrupt, "the stored position is damaged; restore it from a backup");
   }
+  const auto deletions = stored.value("deleted_keys", StoredDeletions());
   ExportPosition position{*id, {}};
   for (std::size_t i = 0; i < offsets.size(); ++i) {
     position.partitions.push_back(
         {Offset(offsets[i]), Offset(horizons[i]), Offset(lasts[i].first), lasts[i].second});
+    if (deletions.contains(i)) {
+      position.partitions.back().deleted_key = deletions.at(i);
+    }
   }
   if (stored.contains("history")) {
     position.history = stored.at("history").get<std::int64_t>();
@@ -80,7 +96,7 @@ std::string ExportPosition::to_json() const {
                      grown_from > 0 ? fmt::format(R"("grown_from":{},)", grown_from) : "",
                      types.empty() ? "" : fmt::format(R"("types":{},)", json_string(types)),
                      has_legacy_forms ? R"("legacy_forms":true,)" : "", lasts, offsets, horizons,
-                     redriven_member(*this));
+                     deleted_keys_member(*this) + redriven_member(*this));
 }
 
 Result<ExportPosition> ExportPosition::from_json(std::string_view text) {

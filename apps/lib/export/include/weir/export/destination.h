@@ -30,6 +30,8 @@ struct ExportPosition {
     Offset last = kNoOffset;
     /// That record's checksum, which reveals a log that has used its offset again.
     std::uint32_t last_checksum = 0;
+    /// The CRC-32C of that record's key, if it is a change event whose tombstone an append omits.
+    std::optional<std::uint32_t> deleted_key = {};
     /// Compares all members.
     friend bool operator==(const Partition&, const Partition&) = default;
   };
