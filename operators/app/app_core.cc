@@ -9,6 +9,7 @@
 #include "operators/instances/idle_pause.h"
 #include "operators/upgrade/input_repartition.h"
 
+#include <weir/operators/internal/failed_rows.h>
 #include <weir/runtime/assert.h>
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
@@ -52,11 +53,18 @@ AppOptions with_bounded_waits(AppOptions options) {
   return options;
 }
 
+AppOptions with_noted_error_policy(AppOptions options) {
+  if (options.deserialization_exception_handler != "fail" || !options.dead_letter_topic.empty()) {
+    options.serde_settings.emplace(kHasErrorPolicy, "true");
+  }
+  return options;
+}
+
 }  // namespace
 
 AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Environment environment)
     : topology_(repartition_inputs(std::move(topology), options.accepted_changes)),
-      options_(with_bounded_waits(std::move(options))),
+      options_(with_noted_error_policy(with_bounded_waits(std::move(options)))),
       backend_(backend),
       environment_(std::move(environment)),
       // start() refuses a number of threads outside these bounds.

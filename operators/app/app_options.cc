@@ -1,4 +1,5 @@
 #include <weir/operators/app.h>
+#include <weir/operators/internal/failed_rows.h>
 #include <weir/runtime/session_settings.h>
 
 #include <algorithm>
@@ -251,6 +252,9 @@ Result<AppOptions> AppOptions::parse(const std::map<std::string, std::string>& g
   if (const auto interval = given.find("commit.interval.ms");
       interval != given.end() && interval->second == std::to_string(defaults.commit_interval_ms)) {
     defaults.early_commit = "never";
+  }
+  if (given.contains("deserialization.exception.handler")) {  // nor can its value "fail"
+    defaults.serde_settings.emplace(internal::kHasErrorPolicy, "true");
   }
   std::map<std::string, std::string> own;
   std::vector<std::string> problems;

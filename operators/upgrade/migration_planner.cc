@@ -2,6 +2,8 @@
 
 #include "operators/upgrade/companion_stores.h"
 
+#include <weir/operators/internal/failed_rows.h>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -186,7 +188,7 @@ Status MigrationPlanner::add_state(const RecordedState& state) {
                     state.changelog));
     return carry_state({state, state});
   }
-  if (!before_.sub_topologies.empty()) {
+  if (!before_.sub_topologies.empty() && !state.name.ends_with(kFailedRowsSuffix)) {
     migration_.warnings.push_back(fmt::format(
         "new state starts empty and omits records processed earlier name={}", state.name));
   }

@@ -1,6 +1,7 @@
 #include "state/schemas/avro_format.h"
 #include "state/schemas/column_watch.h"
 #include "state/schemas/connect_value.h"
+#include "state/schemas/warnings_given.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
@@ -109,6 +110,18 @@ std::vector<ConnectDecoder::Document> exact_documents(const JsonTree& row,
   return documents;
 }
 
+std::vector<std::string_view> absent_members(const JsonTree& row, const state::ConnectType* type,
+                                             const JsonShape& shape) {
+  std::vector<std::string_view> names;
+  for (const JsonMember& member : shape.members) {
+    if (member.shape().kind == JsonShape::Kind::kOptional && row.find(member.name) == nullptr &&
+        (type == nullptr || type->member(member.name) == nullptr)) {
+      names.push_back(member.name);
+    }
+  }
+  return names;
+}
+
 // A key type without one of the columns would merge different rows.
 Status select_key(JsonTree& key, const state::ConnectType*& type, const JsonShape& shape) {
   if (key.kind != JsonTree::Kind::kObject) {
@@ -159,6 +172,7 @@ class ConnectDecoder::Impl {
   Result<Row> read(std::string_view json, const std::shared_ptr<const WriterSchema>& writer,
                    std::string& out) {
     WEIR_TRY_ASSIGN(Typed value, writer != nullptr ? parse_avro(json, writer) : parse_json(json));
+    Row row;
     if (content_ == ConnectContent::kChangeEvent) {
       WEIR_TRY_ASSIGN(const bool has_row, check_change_event(value.json));
       if (!has_row) {
@@ -167,24 +181,27 @@ class ConnectDecoder::Impl {
       const state::ConnectType* const after =
           value.type != nullptr ? value.type->member("after") : nullptr;
       columns_.observe(after, value.json);
+      row.notes.is_insert = value.json.string_at("op") != "u";
       value = {take_member(value.json, "after"), after};
-      WEIR_TRY(check_available(value.json, shape_));
+      if (shape_ != nullptr) {
+        row.notes.absent_members = absent_members(value.json, after, *shape_);
+      }
     } else if (shape_ != nullptr) {
       WEIR_TRY(select_key(value.json, value.type, *shape_));
     }
     warn_of_default(value.type, &value.json);
-    Row row;
     if (value.type != nullptr) {
-      row = {.has_schema = true, .fields = value.type->fields};
+      warn_of_bits(*value.type);
+      row.has_schema = true;
+      row.fields = value.type->fields;
       if (shape_ == nullptr) {
         row.documents = exact_documents(value.json, *value.type);
       }
     }
-    WEIR_TRY(state::convert_connect_value(
-        value.json, value.type, shape_,
-        {.is_avro = writer != nullptr, .keeps_documents = shape_ == nullptr}));
-    if (content_ == ConnectContent::kChangeEvent) {
-      WEIR_TRY(check_available(value.json, shape_));  // in arrays of decimals
+    row.notes.misfit =
+        convert(value, {.is_avro = writer != nullptr, .keeps_documents = shape_ == nullptr});
+    if (shape_ == nullptr) {
+      WEIR_TRY(Status(row.notes.misfit));
     }
     out += value.json.dump();
     return row;
@@ -220,6 +237,26 @@ class ConnectDecoder::Impl {
     JsonTree json;
     const state::ConnectType* type = nullptr;
   };
+
+  Status convert(Typed& value, state::ConnectConversion how) const {
+    const bool is_event = content_ == ConnectContent::kChangeEvent;
+    WEIR_TRY(is_event ? check_available(value.json, shape_) : Status());
+    WEIR_TRY(state::convert_connect_value(value.json, value.type, shape_, how));
+    return is_event ? check_available(value.json, shape_) : Status();  // in arrays of decimals
+  }
+
+  void warn_of_bits(const state::ConnectType& row) {
+    for (const std::string& name : row.varying_bit_members) {
+      if ((shape_ == nullptr || state::shape_of_member(*shape_, name) != nullptr) &&
+          bit_warnings_.is_new(name)) {
+        WEIR_WARN(
+            "if the column {} is a varbit, its values have lost their lengths, because Debezium "
+            "writes 01 and 1 alike; use weir import or a text column. For a fixed length, name the "
+            "column in the connector's column.propagate.source.type to end this warning",
+            json_string(name));
+      }
+    }
+  }
 
   state::ConnectSchema::Names names() const {
     using Names = state::ConnectSchema::Names;
@@ -267,6 +304,7 @@ class ConnectDecoder::Impl {
   std::map<std::string, state::ConnectSchema> embedded_;
   const std::pair<const std::string, state::ConnectSchema>* last_ = nullptr;
   state::ColumnWatch columns_;
+  state::WarningsGiven bit_warnings_;
   bool has_warned_ = false;
 };
 
@@ -306,8 +344,8 @@ std::string_view special_number(std::string_view text) {
   return text == "-Infinity" || text == "NEGATIVE_INFINITY" ? "-Infinity" : "";
 }
 
-Result<bool> read_change_field(ByteView bytes, SerdeContext* context, ConnectContent content,
-                               const JsonShape& shape, void* value) {
+Result<ChangeNotes> read_change_field(ByteView bytes, SerdeContext* context, ConnectContent content,
+                                      const JsonShape& shape, void* value) {
   struct Cache {
     ConnectDecoder rows;
     std::optional<RecordDecoder> records = {};
@@ -338,11 +376,17 @@ Result<bool> read_change_field(ByteView bytes, SerdeContext* context, ConnectCon
   }
   cache.rows.trim_cache();
   std::string json;
-  WEIR_TRY_ASSIGN(const ConnectDecoder::Row row, cache.rows.read(bytes, writer, json));
-  if (!row.is_deleted) {
-    WEIR_TRY(read_shaped_json(json, shape, value));
+  WEIR_TRY_ASSIGN(ConnectDecoder::Row row, cache.rows.read(bytes, writer, json));
+  ChangeNotes notes = std::move(row.notes);
+  notes.is_deleted = row.is_deleted;
+  notes.has_schema = row.has_schema;
+  if (!notes.is_deleted && notes.misfit.ok()) {
+    notes.misfit = read_shaped_json(json, shape, value);
   }
-  return !row.is_deleted;
+  if (part == RecordPart::kKey) {
+    notes.json = std::move(json);
+  }
+  return notes;
 }
 
 }  // namespace weir::internal

@@ -80,6 +80,11 @@ std::int32_t bit_count(const JsonTree* parameters) {
   return bits > 0 && bits <= kBitsMax ? static_cast<std::int32_t>(bits) : 0;
 }
 
+bool may_be_varbit(std::string_view name, const JsonTree* parameters) {
+  return name == "io.debezium.data.Bits" &&
+         (parameters == nullptr || parameters->string_at("__debezium.source.column.type") != "BIT");
+}
+
 void apply_connect_name(std::string_view name, const JsonTree* parameters, ConnectType& type) {
   const ConnectName* const known = ConnectName::find(name);
   if (known == nullptr) {
@@ -123,6 +128,9 @@ void add_connect_member(ConnectType& record, std::string_view name, const Connec
   if (default_value != nullptr && default_value->kind != JsonTree::Kind::kNull) {
     record.members_with_default.emplace_back(name);
     record.defaulted_member = is_nullable ? name : record.defaulted_member;
+  }
+  if (type->may_be_varbit || (type->element != nullptr && type->element->may_be_varbit)) {
+    record.varying_bit_members.emplace_back(name);
   }
   record.members.push_back({std::string(name), type});
   record.fields.push_back({.name = std::string(name),
@@ -196,6 +204,7 @@ const ConnectType* ConnectSchema::add_embedded(const JsonTree* json) {
       applies(name, json->find("parameters"))) {
     apply_connect_name(name, json->find("parameters"), type);
   }
+  type.may_be_varbit = may_be_varbit(json->string_at("name"), json->find("parameters"));
   for (const JsonTree& field : member_or_null(*json, "fields").children) {
     add_connect_member(type, field.string_at("field"), add_embedded(&field),
                        member_or_null(field, "optional").text == "true", field.find("default"));
@@ -243,6 +252,7 @@ const ConnectType* ConnectSchema::add_avro(const avro::Node& node, const JsonTre
   }
   apply_connect_name(avro::type_name(node.type), nullptr, type);
   const std::string_view name = json.string_at("connect.name");
+  type.may_be_varbit = may_be_varbit(name, json.find("connect.parameters"));
   if (applies(name, json.find("connect.parameters"))) {
     has_names_ = true;
     apply_connect_name(name, json.find("connect.parameters"), type);

@@ -48,6 +48,8 @@ struct ConnectType {
   // An optional member whose default a converter may have written in place of NULL, or empty.
   std::string defaulted_member = {};
   std::vector<std::string> members_with_default = {};  // optional or not
+  bool may_be_varbit = false;                          // Debezium declares varbit(n) like bit(n)
+  std::vector<std::string> varying_bit_members = {};   // those, and arrays of them
 };
 
 // The types of one schema. Avro records can form cycles. Threading: immutable.

@@ -139,6 +139,25 @@ class Files(DebeziumCase):
         for _ in range(2):
             self.assertEqual(self.export(*DEBEZIUM), [({"id": key}, None) for key in (1, 2, 3, 4)])
 
+    def test_a_restart_between_a_deletion_and_its_tombstone_adds_no_line(self):
+        self.create()
+        for key, value, expected in ((1, {"op": "d"}, [1]), (1, None, [1]), (1, None, [1, 1]),
+                                     (2, {"op": "d"}, [1, 1, 2]), (3, None, [1, 1, 2, 3])):
+            self.send([(to_json({"id": key}), value)])
+            self.assertEqual(self.export(*DEBEZIUM), [({"id": deleted}, None) for deleted in expected])
+
+    def test_a_bit_string_that_may_have_lost_its_length_is_reported(self):
+        columns = {"bounded": {"length": "8"}, "unbounded": {"length": str(2**31 - 1)},
+                   "exact": {"length": "8", "__debezium.source.column.type": "BIT"}}
+        fields = [{"field": name, "type": "bytes", "name": "io.debezium.data.Bits", "parameters": parameters}
+                  for name, parameters in columns.items()]
+        event = {"schema": {"type": "struct", "fields": [{"field": "after", "type": "struct", "fields": fields}]},
+                 "payload": {"op": "c", "after": dict.fromkeys(columns, "AQ==")}}
+        self.create()
+        self.send([('{"id":1}', event)] * 2)
+        self.export(*DEBEZIUM)
+        self.assertEqual([self.stderr.count(f'"{name}" is a varbit') for name in columns], [1, 1, 0])
+
     def test_a_change_of_columns_that_leaves_older_rows_wrong_is_reported(self):
         for name, warning in (("schemas-added", '"level" was added with a default'), ("schemas-ordinary", None),
                               ("schemas-renamed", '"old_name" was dropped or renamed'), ("tuned-defaulted", None)):

@@ -23,6 +23,16 @@ enum class ConnectContent : std::uint8_t {
   kChangeEvent,  // Debezium's envelope
 };
 
+// What reading a key or a row as a C++ type has found.
+struct ChangeNotes {
+  bool is_deleted = false;
+  bool is_insert = false;  // or a copied row
+  bool has_schema = false;
+  Status misfit = {};     // why a well-formed key or row is no value of the type
+  std::string json = {};  // of a key
+  std::vector<std::string_view> absent_members = {};  // optional ones without a column
+};
+
 // Converts what Connect's JSON and Avro converters wrote to JSON in the forms of SchemaField::Type.
 //
 // Threading: one thread at a time.
@@ -39,6 +49,7 @@ class ConnectDecoder {
     bool has_schema = false;
     std::span<const SchemaField> fields = {};  // valid until trim_cache()
     std::vector<Document> documents = {};      // only without a shape
+    ChangeNotes notes = {};                    // only with one; a misfit is then no error
   };
 
   // With a `shape`, the JSON is what JsonSerde reads as that type, and a kRow is its key: all
@@ -68,9 +79,9 @@ class ConnectDecoder {
 // "NaN", "Infinity" or "-Infinity" for that text or Debezium's name of it; otherwise empty.
 std::string_view special_number(std::string_view text);
 
-// Overwrites `value`, which has `shape`, with a key or with the row of a change event. Returns
-// false for a deletion. `context` can be null. Errors: kCorrupt; those of the schema registry.
-Result<bool> read_change_field(ByteView bytes, SerdeContext* context, ConnectContent content,
-                               const JsonShape& shape, void* value);
+// Overwrites `value`, which has `shape`, with a key or with the row of a change event, unless it is
+// deleted or a misfit. `context` can be null. Errors: kCorrupt; those of the schema registry.
+Result<ChangeNotes> read_change_field(ByteView bytes, SerdeContext* context, ConnectContent content,
+                                      const JsonShape& shape, void* value);
 
 }  // namespace weir::internal
