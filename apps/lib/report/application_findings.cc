@@ -236,6 +236,29 @@ void find_drops(const ApplicationStatus& status, std::vector<Finding>& findings)
   }
 }
 
+void find_failed_rows(const ApplicationStatus& status, std::vector<Finding>& findings) {
+  for (const FailedRowStore& store : status.failed_rows) {
+    const std::string listing =
+        fmt::format("`weir state scan {} {}` lists the failed rows.", status.id, store.name);
+    Finding& finding = findings.emplace_back(Finding{
+        Severity::kCritical,
+        "rowsFailed",
+        fmt::format("The results of application {} are outdated: {}.", status.id, store.message),
+        "Correct or delete the row in its database, or change the program and reset the "
+        "application. " +
+            listing,
+        {"topology", status.id},
+        fmt::format("store {} of application {}", store.name, status.id)});
+    if (!store.is_read) {
+      finding.severity = Severity::kNotice;
+      finding.kind = "applicationsUnchecked";
+      finding.text = fmt::format("Application {} was not checked for failed rows: {}.", status.id,
+                                 store.message);
+      finding.advice = listing;
+    }
+  }
+}
+
 // Instances run the same program, so one of them speaks for all.
 void find_topology_warnings(const ApplicationStatus& status, std::vector<Finding>& findings) {
   const std::vector<const AppSnapshot*> apps = status.snapshots();
@@ -267,6 +290,7 @@ std::vector<Finding> application_findings(const ApplicationStatus& status, Times
   find_unasked_instances(status, findings);
   find_waiting_tasks(status, now, findings);
   find_held_windows(status, now, findings);
+  find_failed_rows(status, findings);
   find_drops(status, findings);
   find_topology_warnings(status, findings);
   return findings;

@@ -13,8 +13,8 @@ namespace weir::report {
 std::optional<Finding> interruption_of(const ApplicationStatus& status, Timestamp now);
 
 // What needs attention in one application: an interruption, a blocked thread, stuck or quarantined
-// sessions, a waiting task, a window that is held open, and dropped records. Each kind is reported
-// once for the application, or once for each session group. `now` is the wall-clock time.
+// sessions, a waiting task, a window that is held open, failed rows and dropped records. Each kind is
+// reported once for the application, a session group or a table. `now` is the wall-clock time.
 std::vector<Finding> application_findings(const ApplicationStatus& status, Timestamp now);
 
 }  // namespace weir::report

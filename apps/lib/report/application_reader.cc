@@ -2,6 +2,7 @@
 
 #include "apps/lib/report/application_health.h"
 #include "apps/lib/report/application_members.h"
+#include "apps/lib/report/application_stores.h"
 #include "apps/lib/report/recorded_snapshot.h"
 
 #include <weir/operators/app.h>
@@ -212,6 +213,7 @@ Status read_pipeline(const ApplicationSources& sources, const ApplicationCatalog
     status.state = status.instances.empty() ? "NOT_RUNNING" : "RUNNING";
   }
   status.sessions = read_session_groups(sources, status, std::nullopt);
+  status.failed_rows = read_failed_rows(sources, status);
   Status assessed = assess_application(sources, entry, status.instances, status);
   if (status.is_live) {
     return {};  // an outage of the log has its own finding

@@ -46,6 +46,9 @@ ApplicationStatus without_record_text(ApplicationStatus status) {
   if (status.failure.has_value()) {
     hide(status.failure->message);
   }
+  for (FailedRowStore& store : status.failed_rows) {
+    hide(store.message);
+  }
   status.sessions.clear();
   for (ApplicationInstance& instance : status.instances) {
     if (instance.snapshot.has_value()) {

@@ -55,6 +55,13 @@ struct LostRun {
   std::string holder = {};              // its process, if that still exists
 };
 
+// A store of debezium_table() that has failed rows, or that could not be read.
+struct FailedRowStore {
+  std::string name = {};
+  std::string message = {};  // of its first row, or the error
+  bool is_read = true;
+};
+
 // A pipeline, or a standalone session processor, at one moment.
 struct ApplicationStatus {
   std::string id = {};
@@ -73,6 +80,7 @@ struct ApplicationStatus {
   std::optional<internal::RunFailure> failure = {};  // recorded, and not overcome yet
   std::optional<LostRun> lost = {};
   std::optional<WaitingInput> waiting = {};
+  std::vector<FailedRowStore> failed_rows = {};
 
   // Whether a process runs it, or may do so.
   bool is_running() const {

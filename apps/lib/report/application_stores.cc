@@ -5,6 +5,7 @@
 #include "apps/lib/report/store_rows.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/failed_rows.h>
 #include <weir/operators/internal/session_families.h>
 #include <weir/operators/status_pages.h>
 #include <weir/state/schemas/avro_stored.h>
@@ -220,6 +221,40 @@ Result<StoreAnswer> find_store_answer(const ApplicationSources& sources,
   return StoreAnswer{std::move(page), nullptr};
 }
 
+Result<bool> has_changelog_records(Admin& admin, const StoreSnapshot& store) {
+  for (std::int32_t partition = 0; partition < store.partitions; ++partition) {
+    const auto offsets = admin.offsets({store.changelog_topic, PartitionId(partition)});
+    if (!offsets.ok() && offsets.error().code() != Errc::kUnknownTopic) {
+      return offsets.error();
+    }
+    if (offsets.ok() && offsets->high_watermark > offsets->log_start) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// The text of one value in any partition; empty if the store is.
+Result<std::string> any_value_of(const ApplicationSources& sources, const ApplicationStatus& status,
+                                 const StoreSnapshot& store) {
+  WEIR_TRY_ASSIGN(const bool is_written, has_changelog_records(sources.log->admin(), store));
+  if (!is_written) {
+    return std::string();
+  }
+  const StoreLookup lookup{.store = store.name, .parameters = {{"limit", "1"}}};
+  WEIR_TRY_ASSIGN(Json page, look_up_store(sources, status, lookup));
+  if (page.at("rows").empty() && page.at("complete") == false) {
+    WEIR_TRY_ASSIGN(const HttpAnswer stored, read_stored_page(sources, status.id, lookup));
+    WEIR_TRY(store_page_status(stored));
+    WEIR_TRY_ASSIGN(page, store_page_json(stored, "from"));
+  }
+  if (page.at("rows").empty()) {
+    return std::string();
+  }
+  const Json& value = page.at("rows").front().at("value");
+  return value.is_string() ? value.get<std::string>() : value.dump();
+}
+
 }  // namespace
 
 Json stores_json(const ApplicationStatus& status, StoreDetail detail) {
@@ -273,6 +308,22 @@ Result<Json> look_up_store(const ApplicationSources& sources, const ApplicationS
   json["rows"] = page.at("rows");
   json["next"] = page.at("next");
   return json;
+}
+
+std::vector<FailedRowStore> read_failed_rows(const ApplicationSources& sources,
+                                             const ApplicationStatus& status) {
+  std::vector<FailedRowStore> found;
+  for (const StoreSnapshot& store : status.graph().stores) {
+    if (!store.name.ends_with(internal::kFailedRowsSuffix)) {
+      continue;
+    }
+    const Result<std::string> message = any_value_of(sources, status, store);
+    if (!message.ok() || !message->empty()) {
+      found.push_back(
+          {store.name, message.ok() ? *message : outage_cause(message.error()), message.ok()});
+    }
+  }
+  return found;
 }
 
 }  // namespace weir::report

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace weir::report {
 
@@ -28,5 +29,9 @@ struct StoreLookup {
 //         kFenced (the chosen instance does not own the key); kUnsupported (see above).
 Result<Json> look_up_store(const ApplicationSources& sources, const ApplicationStatus& status,
                            const StoreLookup& lookup);
+
+// Requires: the status has its instances or its recorded snapshot.
+std::vector<FailedRowStore> read_failed_rows(const ApplicationSources& sources,
+                                             const ApplicationStatus& status);
 
 }  // namespace weir::report
