@@ -7,6 +7,7 @@
 
 #include <weir/operators/app_snapshot.h>
 #include <weir/operators/internal/checkpoint_executor.h>
+#include <weir/operators/internal/failed_rows.h>
 #include <weir/operators/internal/lanes_settings.h>
 
 #include <algorithm>
@@ -95,7 +96,7 @@ Status TransientRun::await(Result<std::unique_ptr<DrainWatch>> watch) {
       hooks_.on_wait(app_);
     }
   }
-  return {};
+  return internal::check_failed_rows(app_);
 }
 
 Status TransientRun::drain() {
