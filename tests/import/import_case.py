@@ -83,8 +83,8 @@ class ImportCase(BackgroundCase):
         self.assertEqual(done.returncode, 0, f"{statement}\n{done.stderr}")
         return done.stdout.removesuffix("\n")
 
-    def add_table(self, name, columns):
-        self.sql(f"CREATE TABLE {name} ({columns}); ALTER TABLE {name} REPLICA IDENTITY FULL;"
+    def add_table(self, name, columns, identity="FULL"):
+        self.sql(f"CREATE TABLE {name} ({columns}); ALTER TABLE {name} REPLICA IDENTITY {identity};"
                  f"ALTER PUBLICATION weir ADD TABLE {name}")
 
     def run_import(self, *options, code=0, connection="shop"):
@@ -120,6 +120,10 @@ class ImportCase(BackgroundCase):
 
     def wait_for_rows(self, process, table="t"):
         self.wait_while_running(process, lambda: self.rows(table) == self.source_rows(table))
+
+    def findings(self):
+        return subprocess.run(self.command("weir", "status", "-o", "json"), capture_output=True, text=True,
+                              check=False).stdout
 
     def version(self):
         return int(self.sql("SHOW server_version_num")) // 10000

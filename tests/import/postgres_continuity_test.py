@@ -39,6 +39,22 @@ class Slot(ImportCase):
         self.assert_imports()
         self.assertEqual(len(self.events()), 60000)
 
+    def test_commits_do_not_wait_for_an_import_that_matches_the_synchronous_standbys(self):
+        self.promote(self.own_server("synchronous_standby_names=*", "synchronous_commit=local"))
+        process = self.follow()
+        self.wait_while_running(process, lambda: "synchronous_standby_names matches" in self.findings())
+        commits = ("SET synchronous_commit = on; CREATE TABLE IF NOT EXISTS busy (n int);"
+                   + "INSERT INTO busy VALUES (1);" * 50 + "UPDATE t SET n = n + 1")
+        subprocess.run(self.psql(), input=commits, text=True, check=True, timeout=support.TIMEOUT)
+        self.own_server()
+        process.send_signal(signal.SIGSTOP)
+        support.wait_until(lambda: self.sql(
+            "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'") == "walreceiver")
+        self.sql(commits)
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_stat_replication"), "2")
+        process.send_signal(signal.SIGCONT)
+        self.wait_for_rows(process)
+
     def test_a_second_process_waits_and_takes_over(self):
         first = self.follow()
         second = self.start(*first.args)
@@ -75,6 +91,17 @@ class Copy(ImportCase):
         keys = self.weir("consume", "shop.public.wide", "--isolation-level", "read_committed", "--print-key")
         self.assertEqual(collections.Counter(line.split(b"\t")[0] for line in keys.splitlines()),
                          {b'{"id":%d}' % i: 1 for i in range(1, 30001)})
+
+    def test_a_locked_table_does_not_stop_the_others(self):
+        self.run_import()
+        self.add_table("u", "id int PRIMARY KEY")
+        session = self.session("INSERT INTO u VALUES (1); BEGIN; LOCK u;", "state = 'idle in transaction'")
+        process = self.follow()
+        self.sql("DELETE FROM t WHERE id = 1")
+        self.wait_for_rows(process)
+        session.kill()
+        self.wait_for_rows(process, "u")
+        self.assertNotIn("paused", process.errors())
 
     def test_a_commit_that_is_streamed_before_it_is_visible_is_not_overwritten(self):
         self.promote(self.own_server("synchronous_standby_names=absent", "synchronous_commit=local"))

@@ -84,7 +84,9 @@ class Values(ImportCase):
         self.add_table("big", "id int PRIMARY KEY, body text")
         self.run_import()
         self.sql("INSERT INTO big SELECT 1, string_agg(md5(i::text), '') FROM generate_series(1, 100000) i")
+        self.sql("DELETE FROM t WHERE id = 1")
         self.assertIn("weir topic alter shop.public.big --config max.message.bytes=N", self.run_import(code=1))
+        self.assertEqual(self.rows(), self.source_rows())
         self.weir("topic", "alter", "shop.public.big", "--config", "max.message.bytes=9000000")
         self.assert_imports(table="big")
 
@@ -106,7 +108,7 @@ class SchemaChanges(ImportCase):
                 (("ALTER PUBLICATION weir SET (publish = 'insert'); DELETE FROM t WHERE id = 2;"
                   "ALTER PUBLICATION weir SET (publish = 'insert, update, delete, truncate')"), True),
                 (("ALTER TABLE t REPLICA IDENTITY DEFAULT; UPDATE t SET n = -1 WHERE id = 3;"
-                  "ALTER TABLE t REPLICA IDENTITY FULL"), True),
+                  "ALTER TABLE t REPLICA IDENTITY FULL"), False),
                 ("TRUNCATE t; INSERT INTO t (id, n) VALUES (4, 0), (8, 8)", False),
                 ("BEGIN; INSERT INTO t (id, n) VALUES (1, 1); TRUNCATE t; INSERT INTO t (id, n) VALUES (4, 4); COMMIT",
                  False)):
@@ -116,10 +118,12 @@ class SchemaChanges(ImportCase):
 
     def test_a_running_import_follows_added_replaced_and_removed_tables(self):
         process = self.follow()
-        self.sql("CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1); ALTER PUBLICATION weir ADD TABLE u;"
-                 "INSERT INTO u VALUES (2)")
-        self.wait_while_running(process, lambda: "ALTER TABLE public.u REPLICA IDENTITY FULL;" in process.errors())
-        self.sql("ALTER TABLE u REPLICA IDENTITY FULL")
+        self.sql("CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1); ALTER TABLE u REPLICA IDENTITY NOTHING;"
+                 "ALTER PUBLICATION weir ADD TABLE u; INSERT INTO u VALUES (2)")
+        self.wait_while_running(process, lambda: "ALTER TABLE public.u REPLICA IDENTITY DEFAULT;" in self.findings())
+        self.sql("DELETE FROM t WHERE id = 1")
+        self.wait_for_rows(process)
+        self.sql("ALTER TABLE u REPLICA IDENTITY DEFAULT; INSERT INTO u VALUES (3)")
         self.wait_while_running(process, lambda: b"shop.public.u" in self.weir("topic", "list"))
         self.wait_for_rows(process, "u")
         self.sql("BEGIN; DROP TABLE t; ALTER TABLE u RENAME TO t; INSERT INTO t VALUES (9); COMMIT")
@@ -155,6 +159,9 @@ class SchemaChanges(ImportCase):
         self.sql("ALTER TABLE t RENAME number TO id")
         self.assert_imports()
         self.sql("ALTER TABLE t RENAME id TO number")
+        self.assertIn("weir app reset", self.run_import(code=2))
+        self.weir("topic", "delete", "shop.public.t")
+        self.assertIn("its readers keep rows", self.assert_imports())
         self.weir("topic", "delete", "shop.public.t")
         self.assertIn("weir app reset", self.run_import(code=1))
         self.assertIn("its readers keep rows", self.assert_imports("--resync"))
@@ -168,7 +175,7 @@ class Preparation(ImportCase):
             CREATE SCHEMA "Odd 'one"; CREATE TABLE "Odd 'one".p (id int PRIMARY KEY) PARTITION BY HASH (id);
             CREATE TABLE p0 PARTITION OF "Odd 'one".p FOR VALUES WITH (MODULUS 1, REMAINDER 0);
             ALTER PUBLICATION weir ADD TABLE "Odd 'one".p;
-            ALTER TABLE t ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY DEFAULT""")
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY NOTHING""")
         with pathlib.Path(self.server.folder, "data/pg_hba.conf").open("a") as rules:
             rules.write("local replication reader scram-sha-256\n")
         connection = "dbname=shop user=reader password=hunter2"
@@ -184,10 +191,8 @@ class Preparation(ImportCase):
         self.assertNotIn("hunter2", errors + self.stderr + self.weir("status", code=1).decode())
 
     def test_tables_without_a_usable_key_and_a_missing_publication(self):
-        self.add_table("keyless", "id int")
         self.add_table("shifted", "id int PRIMARY KEY DEFERRABLE")
         errors = self.run_import(code=2)
-        self.assertIn("ALTER TABLE public.keyless ADD PRIMARY KEY", errors)
         self.assertIn("ALTER TABLE public.shifted DROP CONSTRAINT shifted_pkey", errors)
         self.assertIn("CREATE PUBLICATION other", self.run_import("--publication", "other", code=2))
         self.assertEqual(self.slots(), [])

@@ -126,6 +126,25 @@ std::optional<Finding> import_problem(const std::string& id, const JobRecord& re
   return std::nullopt;
 }
 
+// Unless it is paused or has failed, an import reports one problem in each line of its error.
+std::optional<Finding> import_degradation(const std::string& id, const JobRecord& record) {
+  if (record.error.empty() || record.state == JobRecord::State::kPaused ||
+      record.state == JobRecord::State::kFailed) {
+    return std::nullopt;
+  }
+  const std::string name = id.substr(weir::internal::kImportGroupPrefix.size());
+  const auto others = std::ranges::count(record.error, '\n');
+  return Finding{Severity::kWarning,
+                 "importDegraded",
+                 fmt::format("Import {} from {} has a problem: {}", name, record.location,
+                             record.error.substr(0, record.error.find('\n'))),
+                 fmt::format("Remove the cause; the other tables continue meanwhile.{}",
+                             others > 0 ? " The import has logged further problems." : ""),
+                 {"group", id},
+                 "import " + name,
+                 record.since};
+}
+
 // A backup is overdue when two in a row are missing.
 std::optional<Finding> backup_problem(const std::string& id, const JobRecord& record,
                                       Timestamp now) {
@@ -176,6 +195,9 @@ void find_job_problems(std::vector<GroupProgress>& groups, Timestamp now,
       problem = backup_problem(id, *record, now);
     } else if (id.starts_with(weir::internal::kImportGroupPrefix)) {
       problem = import_problem(id, *record, now);
+      if (auto degradation = import_degradation(id, *record)) {
+        findings.push_back(*std::move(degradation));
+      }
     } else if (!progress.partitions.empty()) {  // the reader may see its topic
       problem = export_problem(progress, *record, now);
       if (!problem && record->state == JobRecord::State::kRunning) {

@@ -4,13 +4,17 @@
 
 #include <weir/runtime/logger.h>
 
+#include <fmt/ranges.h>
+
 #include <utility>
 
 namespace weir::importing {
 
 void ImportReporter::report(State state, const std::string& error) {
   const bool is_new = !record_ || record_->state != state;
-  if (!is_new && system_clock().monotonic() < due_) {
+  const std::string text =
+      error.empty() ? fmt::to_string(fmt::join(source_.problems(), "\n")) : error;
+  if (!is_new && text == record_->error && system_clock().monotonic() < due_) {
     return;
   }
   const Timestamp now = system_clock().now();
@@ -19,7 +23,7 @@ void ImportReporter::report(State state, const std::string& error) {
              .time = now,
              .since = is_new ? now : record_->since,
              .location = source_.name(),
-             .error = error,
+             .error = text,
              .retained_bytes = source_.retained_bytes()};
   const Status published = publish();
   due_ = system_clock().monotonic() + std::chrono::milliseconds(internal::JobRecord::kHeartbeatMs);

@@ -15,7 +15,7 @@ class ImportReporter {
   ImportReporter(Backend& log, const ImportSource& source, const ImportOptions& options)
       : log_(log), source_(source), options_(options) {}
 
-  // Publishes a new state at once, and an unchanged one as a heartbeat.
+  // Publishes a new state or problem at once, and an unchanged one as a heartbeat.
   void report(State state, const std::string& error = {});
 
  private:

@@ -7,20 +7,25 @@ namespace weir::importing {
 namespace {
 
 constexpr std::size_t kStaleKeyOverhead = 88;
+constexpr std::size_t kRecordsPerProgress = 1024;
 
 }  // namespace
 
 // A key that a growth has moved has its later records in the later partition.
 Status StaleKeys::find(Backend& log, const std::string& topic, std::span<const Offset> before,
-                       std::span<const Offset> ends) {
+                       std::span<const Offset> ends, const std::function<void()>& on_progress) {
   using Scanner = internal::PartitionScanner;
   Scanner scanner(log, Scanner::Isolation::kSettled,
                   {.stall_max = std::chrono::seconds(90), .time_max = Duration::max()});
+  std::size_t count = 0;
   for (std::size_t i = 0; i < ends.size(); ++i) {
     const Offset limit = i < before.size() ? before[i] : Offset(0);
     Offset next(0);
     WEIR_TRY(scanner.scan({topic, PartitionId(static_cast<std::int32_t>(i))}, next, ends[i],
                           [&](const RecordView& record) {
+                            if (on_progress && ++count % kRecordsPerProgress == 0) {
+                              on_progress();
+                            }
                             if (!record.key.is_null()) {
                               note(record.key.view(),
                                    record.offset < limit && !record.value.is_null());

@@ -3,6 +3,7 @@
 #include <weir/runtime/backend.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,7 +22,7 @@ class StaleKeys {
 
   // Reads each partition up to `ends`. Partitions that `before` lacks were added later.
   Status find(Backend& log, const std::string& topic, std::span<const Offset> before,
-              std::span<const Offset> ends);
+              std::span<const Offset> ends, const std::function<void()>& on_progress = {});
   const std::unordered_set<std::string>& keys() const { return keys_; }
   // nullopt if the range reaches the last hash.
   std::optional<std::uint32_t> next_part() const {

@@ -103,8 +103,7 @@ Status TopicWriter::write(const std::string& topic, const RecordRef& record) {
   if (!to.layout) {
     WEIR_TRY_ASSIGN(to.layout, to.sink.layout());
   }
-  ++to.origin->records;
-  if (uncommitted_++ == 0) {
+  if (uncommitted_ == 0) {
     began_at_ = system_clock().monotonic();
   }
   Status written =
@@ -117,6 +116,8 @@ Status TopicWriter::write(const std::string& topic, const RecordRef& record) {
                              json_string(record.key.view_or_empty().substr(0, kKeyBytesShown)),
                              written.error().message(), topic));
   }
+  ++to.origin->records;
+  ++uncommitted_;
   return written;
 }
 
@@ -132,22 +133,48 @@ Result<std::vector<Offset>> TopicWriter::end_offsets(const std::string& topic) {
   return ends;
 }
 
-Result<std::optional<std::uint32_t>> TopicWriter::sweep(const std::string& topic,
-                                                        std::span<const Offset> ends,
-                                                        std::uint32_t part, Timestamp time) {
+Result<std::vector<Offset>> TopicWriter::committed_ends(const std::string& topic) {
   if (uncommitted_ > 0) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} cannot be swept while records are uncommitted; return a "
                              "position first",
                              topic));
   }
-  WEIR_TRY_ASSIGN(const std::vector<Offset> now, end_offsets(topic));
+  return end_offsets(topic);
+}
+
+Result<std::optional<std::uint32_t>> TopicWriter::sweep(const std::string& topic,
+                                                        std::span<const Offset> ends,
+                                                        std::uint32_t part, Timestamp time) {
+  WEIR_TRY_ASSIGN(const std::vector<Offset> now, committed_ends(topic));
   StaleKeys stale(part);
   WEIR_TRY(stale.find(log_, topic, ends, now));
   for (const std::string& key : stale.keys()) {
     WEIR_TRY(write(topic, {ByteView(key), {}, time, {}}));
   }
   return stale.next_part();
+}
+
+Result<ImportWriter::Keys> TopicWriter::live_keys(const std::string& topic, std::uint32_t part,
+                                                  const std::function<void()>& on_progress) {
+  WEIR_TRY_ASSIGN(const std::vector<Offset> ends, committed_ends(topic));
+  StaleKeys live(part);
+  WEIR_TRY(live.find(log_, topic, ends, ends, on_progress));
+  return Keys{{live.keys().begin(), live.keys().end()}, live.next_part()};
+}
+
+Result<bool> TopicWriter::forget_if_deleted(const std::string& topic) {
+  const Status found = log_.admin().describe_topic(topic).status();
+  if (found.ok() || found.error().code() != Errc::kUnknownTopic) {
+    WEIR_TRY(found);
+    return false;
+  }
+  // Only the sink of the next attempt can write to a new topic with this name.
+  if (topics_.contains(topic)) {
+    return Error(Errc::kUnavailable, fmt::format("topic {} was deleted", topic));
+  }
+  former_.insert(record_.topics.extract(topic));
+  return true;
 }
 
 Result<std::uint64_t> TopicWriter::commit(std::string position) {

@@ -26,6 +26,9 @@ class TopicWriter final : public ImportWriter {
   Result<std::vector<Offset>> end_offsets(const std::string& topic) override;
   Result<std::optional<std::uint32_t>> sweep(const std::string& topic, std::span<const Offset> ends,
                                              std::uint32_t part, Timestamp time) override;
+  Result<Keys> live_keys(const std::string& topic, std::uint32_t part,
+                         const std::function<void()>& on_progress) override;
+  Result<bool> forget_if_deleted(const std::string& topic) override;
 
   // Accepts that the known topics have lost records. Call it before any is opened.
   void start_over() { former_ = std::exchange(record_.topics, {}); }
@@ -45,6 +48,7 @@ class TopicWriter final : public ImportWriter {
 
   Error lost(const std::string& name, std::string_view how) const;
   Status check_origin(const std::string& name, const Result<TopicDescription>& found);
+  Result<std::vector<Offset>> committed_ends(const std::string& topic);
   Status check_durable(const std::string& name);
 
   Backend& log_;

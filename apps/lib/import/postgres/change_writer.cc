@@ -1,20 +1,57 @@
 #include "apps/lib/import/postgres/change_writer.h"
 
+#include "apps/lib/import/postgres/repair_plan.h"
+
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <utility>
 
 namespace weir::importing {
+namespace {
+
+using ChangeKind = StreamMessage::Kind;
+
+// The position holds these keys. With more, the whole table is copied.
+constexpr std::size_t kLackingBytesMax = 128U << 10U;
+constexpr std::uint32_t kMarkOfNoCatalog = 0;
+
+void check_mark(const ImportedTable& table, std::uint32_t mark) {
+  if (!table.catalog.marks.contains(mark) && table.catalog.has_key()) {
+    table.position->unknown_marks.insert(mark);
+  }
+}
+
+// Under an identity that lacks a column of the key, an update does not show that the key has
+// changed. Under none at all, the server refuses updates.
+void check_identity(const ImportedTable& table, const std::vector<std::string>& identity) {
+  const auto is_covered = [&identity](const std::string& name) {
+    return std::ranges::find(identity, name) != identity.end();
+  };
+  if (!identity.empty() && !std::ranges::all_of(table.catalog.key.names, is_covered)) {
+    check_mark(table, kMarkOfNoCatalog);
+  }
+}
+
+}  // namespace
 
 // The first change of a partition follows descriptions of its root and of itself. If the partition
 // is gone before the catalog is compared, nothing else tells that its rows are.
 void ChangeWriter::describe(const StreamMessage& relation) {
   relations_[relation.table] = {relation.columns};
   const ImportedTable* const root = tables_.find(std::exchange(last_described_, relation.table));
-  if (root != nullptr && root->catalog.is_partitioned && tables_.find(relation.table) == nullptr &&
-      !root->catalog.has_partition(relation.table)) {
-    root->position->unknown_partitions.push_back(relation.table);
+  if (const ImportedTable* const table = tables_.find(relation.table)) {
+    if (!table->catalog.is_partitioned) {
+      check_identity(*table, relation.identity);
+    }
+  } else if (root != nullptr && root->catalog.is_partitioned && root->catalog.has_key()) {
+    check_identity(*root, relation.identity);
+    if (!root->catalog.has_partition(relation.table)) {
+      root->position->unknown_partitions.insert(relation.table);
+    }
   }
 }
 
@@ -24,28 +61,131 @@ void ChangeWriter::forget_encoders() {
   }
 }
 
-bool ChangeWriter::encode(const StreamMessage& change, const RowEncoder& encoder) {
-  using Kind = StreamMessage::Kind;
+// The stream ignores privileges. A column that the catalog does not show as granted stays hidden.
+Status ChangeWriter::make_encoder(const ImportedTable& table, Relation& relation) {
+  const std::vector<SourceColumn>& known = table.catalog.columns;
+  for (std::size_t i = 0; i < relation.columns.size(); ++i) {
+    SourceColumn& column = relation.columns[i];
+    const auto found = std::ranges::find(known, column.name, &SourceColumn::name);
+    column.is_hidden = found == known.end() ? table.catalog.is_restricted : found->is_hidden;
+    check_mark(table, column_mark(i, column));
+  }
+  WEIR_TRY_ASSIGN(relation.encoder, RowEncoder::make(relation.columns, table.catalog.key.names,
+                                                     table.position->form.key_text, types_));
+  return {};
+}
+
+// Under the default identity, an update has an old row only if its key has changed.
+bool ChangeWriter::encode_keys(const StreamMessage& change, const RowEncoder& encoder) {
   const auto encode_key = [&](const SourceRow& row, std::string& key) {
-    return row.size() == encoder.column_count() && encoder.append_key(row, key);
+    return row.size() == encoder.column_count() && encoder.append_key(row, key) &&
+           (!validates_text_ || is_utf8(key));
   };
   old_key_.clear();
   key_.clear();
-  value_.clear();
-  if (change.kind != Kind::kInsert && !encode_key(change.old_row, old_key_)) {
+  if (change.kind != ChangeKind::kDelete && !encode_key(change.row, key_)) {
     return false;
   }
-  if (change.kind == Kind::kDelete) {
+  if (change.kind == ChangeKind::kUpdate && change.old_row.empty()) {
+    old_key_ = key_;
     return true;
   }
-  if (change.lacks_values || !encode_key(change.row, key_)) {
+  return change.kind == ChangeKind::kInsert || encode_key(change.old_row, old_key_);
+}
+
+bool ChangeWriter::encode_value(char operation, const StreamMessage& change,
+                                const RowEncoder& encoder) {
+  if (change.lacks_values || change.row.size() != encoder.column_count()) {
     return false;
   }
-  const bool is_update = key_ == old_key_;
-  if (is_update) {
-    old_key_.clear();
+  value_.clear();
+  encoder.append_event(operation, change.row, value_);
+  return !validates_text_ || is_utf8(value_);
+}
+
+void ChangeWriter::read_later(const ImportedTable& table, const RowEncoder& encoder,
+                              const StreamMessage& change) {
+  std::vector<std::string> values;
+  for (const std::size_t column : encoder.key_columns()) {
+    values.emplace_back(*change.row[column]);
   }
-  encoder.append_event(is_update ? 'u' : 'c', change.row, value_);
+  std::set<std::string>& lacking = table.position->lacking;
+  const std::string& key = *lacking.insert(key_literal(values)).first;
+  copier_.on_lacking(change.table, key);
+  if (lacking.size() * key.size() > kLackingBytesMax) {
+    plan_new_copy(table.catalog, *table.position, "too many of its events were incomplete");
+    copier_.restart();
+  }
+  if (change.lacks_values) {
+    problems_.set(
+        SourceProblems::Kind::kLacksValues, table.topic,
+        fmt::format(
+            "updates of table {} omit its large values, so their rows are read from the table, "
+            "which delays results; {}",
+            table.catalog.text(),
+            table.catalog.has_column_list
+                ? "remove the large columns from the publication's column list"
+                : fmt::format("run{}: ALTER TABLE {} REPLICA IDENTITY FULL;",
+                              table.catalog.is_partitioned ? ", also for each partition" : "",
+                              table.catalog.sql())));
+  }
+}
+
+// Stopping at a change would not help, because the slot would send it again.
+Status ChangeWriter::write_row(const ImportedTable& table, const Relation& relation,
+                               const StreamMessage& change, Timestamp time, ImportWriter& out) {
+  if (!relation.encoder || !encode_keys(change, *relation.encoder)) {
+    plan_new_copy(table.catalog, *table.position, "an event has no valid primary key");
+    copier_.restart();
+    return {};
+  }
+  const bool is_update = key_ == old_key_;
+  if (!is_update && !old_key_.empty()) {
+    copier_.on_change(change.table, old_key_);
+    WEIR_TRY(out.write(table.topic, {ByteView(old_key_), {}, time, {}}));
+  }
+  if (key_.empty()) {
+    return {};
+  }
+  for (const std::size_t column : relation.encoder->enum_columns()) {
+    if (change.row[column]) {
+      check_mark(table, label_mark(relation.columns[column].type, *change.row[column]));
+    }
+  }
+  if (encode_value(is_update ? 'u' : 'c', change, *relation.encoder)) {
+    copier_.on_change(change.table, key_);
+    Status written = out.write(table.topic, {ByteView(key_), ByteView(value_), time, {}});
+    if (written.ok() || written.error().code() != Errc::kRecordTooLarge) {
+      return written;
+    }
+  }
+  read_later(table, *relation.encoder, change);
+  return {};
+}
+
+bool ChangeWriter::is_in_copy(const TablePosition& position) const {
+  return position.copy || (position.copied && commit_ < position.copied->end &&
+                           position.copied->snapshot.sees(xid_));
+}
+
+Result<bool> ChangeWriter::write_insert(const ImportedTable& table, const RowEncoder& encoder,
+                                        const StreamMessage& change, Timestamp time,
+                                        ImportWriter& out) {
+  if (is_in_copy(*table.position)) {
+    return false;
+  }
+  if (change.kind != ChangeKind::kInsert) {
+    problems_.set(SourceProblems::Kind::kIgnoredChange, table.topic,
+                  fmt::format("rows of table {} were updated or deleted, but topic {} has only its "
+                              "inserts; add a primary key",
+                              table.catalog.text(), table.topic));
+    return false;
+  }
+  if (encode_value('c', change, encoder)) {
+    WEIR_TRY(out.write(table.topic, {{}, ByteView(value_), time, {}}));
+  } else {
+    tables_.note_gap(table);
+  }
   return true;
 }
 
@@ -56,30 +196,11 @@ Result<bool> ChangeWriter::write(const StreamMessage& change, Timestamp time, Im
     return false;
   }
   Relation& relation = relations_[change.table];
-  if (!relation.encoder) {
-    WEIR_TRY_ASSIGN(relation.encoder,
-                    RowEncoder::make(relation.columns, table->catalog.key, types_));
+  WEIR_TRY(relation.encoder ? Status() : make_encoder(*table, relation));
+  if (!table->catalog.has_key()) {
+    return write_insert(*table, *relation.encoder, change, time, out);
   }
-  // Stopping would not help, because the slot would send the same change again.
-  if (!relation.encoder || !encode(change, *relation.encoder)) {
-    if (table->position->copies_from != 0 || !table->position->cursor.empty()) {
-      WEIR_WARN(
-          "table {} is copied again, because it was changed without REPLICA IDENTITY FULL or with "
-          "another primary key",
-          json_string(table->catalog.text()));
-    }
-    table->position->copy_again();
-    copier_.restart();
-    return true;
-  }
-  if (!old_key_.empty()) {
-    copier_.on_change(change.table, old_key_);
-    WEIR_TRY(out.write(table->topic, {ByteView(old_key_), {}, time, {}}));
-  }
-  if (!key_.empty()) {
-    copier_.on_change(change.table, key_);
-    WEIR_TRY(out.write(table->topic, {ByteView(key_), ByteView(value_), time, {}}));
-  }
+  WEIR_TRY(write_row(*table, relation, change, time, out));
   return true;
 }
 
@@ -87,10 +208,14 @@ Result<bool> ChangeWriter::truncate(const StreamMessage& message, ImportWriter& 
   last_described_ = 0;
   bool is_imported = false;
   for (const std::uint32_t oid : message.tables) {
-    if (const ImportedTable* const table = tables_.find(oid)) {
+    const ImportedTable* const table = tables_.find(oid);
+    if (table != nullptr && table->catalog.has_key()) {
       WEIR_TRY_ASSIGN(table->position->sweep.emplace().ends, out.end_offsets(table->topic));
       copier_.on_truncate(oid);
       is_imported = true;
+    } else if (table != nullptr && !is_in_copy(*table->position)) {
+      WEIR_INFO("table {} was truncated; it has no key, so topic {} keeps its inserts",
+                table->catalog.text(), table->topic);
     }
   }
   return is_imported;

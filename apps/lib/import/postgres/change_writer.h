@@ -14,9 +14,15 @@ namespace weir::importing {
 // Threading: confined to the import's thread. It borrows its arguments.
 class ChangeWriter {
  public:
-  ChangeWriter(const TableSet& tables, ValueTypes& types, TableCopier& copier)
-      : tables_(tables), types_(types), copier_(copier) {}
+  ChangeWriter(TableSet& tables, ValueTypes& types, TableCopier& copier, SourceProblems& problems)
+      : tables_(tables), types_(types), copier_(copier), problems_(problems) {}
 
+  // For a stream whose text the server does not check.
+  void validate_text() { validates_text_ = true; }
+  void begin(Xid xid, Lsn commit) {
+    xid_ = xid;
+    commit_ = commit;
+  }
   void describe(const StreamMessage& relation);
   // Call it after the tables have changed.
   void forget_encoders();
@@ -30,15 +36,29 @@ class ChangeWriter {
     std::optional<RowEncoder> encoder = {};
   };
 
-  // False if the change does not say which rows it affects, or lacks a value.
-  bool encode(const StreamMessage& change, const RowEncoder& encoder);
+  Status make_encoder(const ImportedTable& table, Relation& relation);
+  // False if the change does not say which rows it affects.
+  bool encode_keys(const StreamMessage& change, const RowEncoder& encoder);
+  // False if a value is missing or is not text.
+  bool encode_value(char operation, const StreamMessage& change, const RowEncoder& encoder);
+  Status write_row(const ImportedTable& table, const Relation& relation,
+                   const StreamMessage& change, Timestamp time, ImportWriter& out);
+  Result<bool> write_insert(const ImportedTable& table, const RowEncoder& encoder,
+                            const StreamMessage& change, Timestamp time, ImportWriter& out);
+  bool is_in_copy(const TablePosition& position) const;
+  void read_later(const ImportedTable& table, const RowEncoder& encoder,
+                  const StreamMessage& change);
 
-  const TableSet& tables_;
+  TableSet& tables_;
   ValueTypes& types_;
   TableCopier& copier_;
+  SourceProblems& problems_;
+  bool validates_text_ = false;
+  Xid xid_ = 0;
+  Lsn commit_ = 0;
   std::map<std::uint32_t, Relation> relations_;
   std::uint32_t last_described_ = 0;  // until the next change
-  std::string old_key_;               // empty unless a row with it is gone
+  std::string old_key_;               // empty for an insert
   std::string key_;                   // empty for a deletion
   std::string value_;
 };

@@ -1,67 +1,11 @@
 #include "apps/lib/import/postgres/chunk.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 namespace weir::importing {
 namespace {
 
 constexpr std::size_t kChunkBytesMax = 16U << 20U;
-
-template <class Range, class Quote>
-std::string quoted_list(const Range& items, const Quote& quote) {
-  std::string list;
-  for (const auto& item : items) {
-    list += (list.empty() ? "" : ", ") + quote(item);
-  }
-  return list;
-}
-
-// The root is read, because the user may have no privilege on a partition.
-Result<std::string> condition_of_new_partitions(Connection& sql, const PublishedTable& table,
-                                                std::size_t first) {
-  const auto added = std::span(table.partitions).subspan(first - 1);
-  const std::string oids = quoted_list(added, [](const std::string& fact) {
-    return std::to_string(exporting::leading_integer(fact));
-  });
-  WEIR_TRY_ASSIGN(
-      const Rows row,
-      sql.query("SELECT string_agg(coalesce(pg_get_partition_constraintdef(oid), 'true'), "
-                "' OR ') FROM unnest($1::oid[]) oid",
-                {"{" + oids + "}"}));
-  return row.text(0, 0);
-}
-
-Result<std::string> chunk_statement(Connection& sql, const PublishedTable& table,
-                                    const TablePosition& position,
-                                    const std::vector<SourceColumn>& columns,
-                                    std::size_t rows_max) {
-  const std::string key = quoted_list(table.key, exporting::quote_identifier);
-  std::string condition = table.row_filter.empty() ? "true" : table.row_filter;
-  if (*position.copies_from > 0) {
-    WEIR_TRY_ASSIGN(const std::string partitions,
-                    condition_of_new_partitions(sql, table, *position.copies_from));
-    condition = fmt::format("({}) AND ({})", condition, partitions);
-  }
-  if (!position.cursor.empty()) {
-    condition = fmt::format("({}) AND ({}) > ({})", condition, key,
-                            quoted_list(position.cursor, quote_literal));
-  }
-  // Without an extension's schema in the path, > could compare otherwise than ORDER BY.
-  if (!table.key_schemas.empty()) {
-    WEIR_TRY(sql.execute(
-        "SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), "
-        "''), $1::text), true)",
-        {table.key_schemas}));
-  }
-  const auto name_of = [](const SourceColumn& one) {
-    return exporting::quote_identifier(one.name);
-  };
-  return fmt::format("COPY (SELECT {} FROM {}{} WHERE {} ORDER BY {} LIMIT {}) TO STDOUT",
-                     quoted_list(columns, name_of), table.is_partitioned ? "" : "ONLY ",
-                     table.sql(), condition, key, rows_max);
-}
 
 // COPY writes no octal or hexadecimal escapes. Requires: `out` has room, so that it does not move.
 std::string_view unescape_copy_text(std::string_view text, std::string& out) {
@@ -78,29 +22,29 @@ std::string_view unescape_copy_text(std::string_view text, std::string& out) {
 
 }  // namespace
 
-Status Chunk::read(Connection& sql, ValueTypes& types, const PublishedTable& table,
-                   const TablePosition& position, std::size_t rows_max) {
-  WEIR_TRY_ASSIGN(const std::vector<SourceColumn> columns, read_columns(sql, table.oid));
-  WEIR_TRY_ASSIGN(const auto encoder, RowEncoder::make(columns, table.key, types));
-  if (!encoder) {
-    return Error(Errc::kUnavailable, "its primary key has changed");
-  }
-  WEIR_TRY_ASSIGN(const std::string statement,
-                  chunk_statement(sql, table, position, columns, rows_max));
-  WEIR_TRY(sql.execute(statement));
+void Chunk::clear() {
   bytes_.clear();
-  bytes_.reserve(kChunkBytesMax + (kChunkBytesMax / 16));
   events_.clear();
   by_key_.clear();
-  cursor_.resize(table.key.size());
-  for (std::size_t count = 0;; ++count) {
+}
+
+Result<bool> Chunk::read(Connection& sql, const RowEncoder& encoder) {
+  clear();
+  bytes_.reserve(kChunkBytesMax + (kChunkBytesMax / 16));
+  cursor_.resize(encoder.key_columns().size());
+  while (bytes_.size() < kChunkBytesMax) {
     WEIR_TRY_ASSIGN(const std::string_view line, sql.read_copy());
     if (line.empty()) {
-      is_last_ = count < rows_max && count == events_.size();
-      return {};
+      return true;
     }
-    WEIR_TRY(bytes_.size() < kChunkBytesMax ? add(*encoder, line) : Status());
+    WEIR_TRY(add(encoder, line));
   }
+  return false;
+}
+
+void Chunk::add_tombstone(std::string_view key) {
+  events_.push_back({.start = bytes_.size(), .key_size = key.size()});
+  bytes_ += key;
 }
 
 Status Chunk::add(const RowEncoder& encoder, std::string_view line) {
@@ -109,7 +53,7 @@ Status Chunk::add(const RowEncoder& encoder, std::string_view line) {
   row_.clear();
   unescaped_.clear();
   unescaped_.reserve(line.size());
-  for (std::size_t start = 0; start <= line.size();) {
+  for (std::size_t start = 0; start <= line.size() && encoder.column_count() > 0;) {
     const std::string_view text = line.substr(start, line.find('\t', start) - start);
     start += text.size() + 1;
     if (!has_escapes || text.find('\\') == std::string_view::npos) {
@@ -141,20 +85,25 @@ void Chunk::forget(std::string_view key) {
     }
   }
   if (const auto found = by_key_.find(key); found != by_key_.end()) {
-    found->second->value_size = 0;
+    found->second->is_forgotten = true;
   }
 }
 
 void Chunk::forget_all() {
   for (Event& event : events_) {
-    event.value_size = 0;
+    event.is_forgotten = true;
   }
 }
 
 Status Chunk::write(ImportWriter& out, const std::string& topic, Timestamp time) const {
+  const auto or_null = [](ByteView bytes) {
+    return bytes.empty() ? NullableBytes() : NullableBytes(bytes);
+  };
   for (const Event& event : events_) {
     const ByteView value = ByteView(bytes_).substr(event.start + event.key_size, event.value_size);
-    WEIR_TRY(value.empty() ? Status() : out.write(topic, {key_of(event), value, time, {}}));
+    WEIR_TRY(event.is_forgotten
+                 ? Status()
+                 : out.write(topic, {or_null(key_of(event)), or_null(value), time, {}}));
   }
   return {};
 }

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/lib/import/postgres/source_position.h"
+#include "apps/lib/import/postgres/row_encoder.h"
 
 #include <weir/import/source.h>
 
@@ -10,21 +10,22 @@
 
 namespace weir::importing {
 
-// The rows of a table that follow a cursor, as change events. They wait until the stream has
+// Rows of a table as change events, or tombstones. They wait until the stream has
 // reached the moment of their reading.
 //
-// Bounds: 16 MiB and one more row.
+// Bounds: 16 MiB and one more row, or the keys of one part of a sweep.
 class Chunk {
  public:
-  // Reads up to `rows_max` rows. Requires: the transaction holds a lock on the table.
-  Status read(Connection& sql, ValueTypes& types, const PublishedTable& table,
-              const TablePosition& position, std::size_t rows_max);
+  void clear();
+  // Replaces its rows with the next ones of a COPY. Returns whether that has ended.
+  Result<bool> read(Connection& sql, const RowEncoder& encoder);
+  void add_tombstone(std::string_view key);
   // The stream has a later event for this key.
   void forget(std::string_view key);
   void forget_all();
   Status write(ImportWriter& out, const std::string& topic, Timestamp time) const;
 
-  bool is_last() const { return is_last_; }
+  std::size_t size() const { return events_.size(); }
   const std::vector<std::string>& cursor() const { return cursor_; }
   // For the next chunk of the same table.
   std::size_t rows_that_fit() const;
@@ -34,7 +35,8 @@ class Chunk {
   struct Event {
     std::size_t start = 0;
     std::size_t key_size = 0;
-    std::size_t value_size = 0;  // 0 if it is forgotten
+    std::size_t value_size = 0;  // 0 for a tombstone
+    bool is_forgotten = false;
   };
 
   Status add(const RowEncoder& encoder, std::string_view line);
@@ -46,7 +48,6 @@ class Chunk {
   std::vector<Event> events_;
   std::unordered_map<std::string_view, Event*> by_key_;  // filled by the first forget()
   std::vector<std::string> cursor_;
-  bool is_last_ = false;
   SourceRow row_;
   std::string unescaped_;
 };

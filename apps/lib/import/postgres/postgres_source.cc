@@ -21,7 +21,8 @@ using MaybePosition = std::optional<std::string>;
 // Connects, commits the name of the slot, creates it, and then leaves the work to a SlotReader.
 class PostgresSource final : public ImportSource {
  public:
-  explicit PostgresSource(PostgresSourceOptions options) : options_(std::move(options)) {}
+  explicit PostgresSource(PostgresSourceOptions options)
+      : options_(std::move(options)), problems_(options_.timeout) {}
 
   std::string name() const override {
     return fmt::format("publication {} ({})", options_.publication,
@@ -35,18 +36,20 @@ class PostgresSource final : public ImportSource {
       WEIR_TRY_ASSIGN(replication_, connect(Connection::Purpose::kReplication));
       WEIR_TRY(check_continuity(*sql_, *replication_, position_).status());
     }
-    auto published = read_publication(*sql_, options_.publication);
-    if (!published.ok()) {
-      return has_run_ ? as_outage(published.error()) : published.error();
+    catalog_.emplace(*sql_, options_.publication);
+    // Before the slot exists, a refusal costs nothing, and somebody is there to read it.
+    const Status ready = position_.lsn == 0 ? catalog_->check_all() : catalog_->check_server();
+    if (!ready.ok()) {
+      return has_run_ ? as_outage(ready.error()) : ready.error();
     }
-    published_ = *std::move(published);
+    has_topics_ = false;
     if (position_.lsn == 0) {
       WEIR_TRY_ASSIGN(replication_, connect(Connection::Purpose::kReplication));
     }
     if (!stored) {
       position_.slot = new_slot_name(import_name);
     }
-    tables_.emplace(import_name, position_);
+    tables_.emplace(import_name, *sql_, *catalog_, position_, problems_);
     return {};
   }
 
@@ -57,15 +60,16 @@ class PostgresSource final : public ImportSource {
       has_run_ = true;
       return is_due ? MaybePosition(position_.encode()) : std::nullopt;
     }
-    if (published_) {
-      WEIR_TRY(tables_->update(*std::exchange(published_, std::nullopt), out).status());
+    if (!std::exchange(has_topics_, true)) {
+      WEIR_TRY(tables_->update(out).status());
       return MaybePosition(position_.encode());
     }
     if (position_.lsn == 0) {
       WEIR_TRY(create_slot(timeout));
       return position_.lsn == 0 ? std::nullopt : MaybePosition(position_.encode());
     }
-    reader_.emplace(SlotReader::Ports{*sql_, *replication_, options_}, position_, *tables_);
+    reader_.emplace(SlotReader::Ports{*sql_, *replication_, options_, *catalog_, problems_},
+                    position_, *tables_);
     WEIR_TRY(reader_->start());
     return MaybePosition();
   }
@@ -73,9 +77,9 @@ class PostgresSource final : public ImportSource {
   bool is_caught_up() const override { return reader_ && reader_->is_caught_up(); }
   Result<bool> is_consistent() override { return reader_ ? reader_->is_consistent() : false; }
   Status keep_alive() override { return reader_ ? reader_->keep_alive() : Status(); }
-  std::vector<std::string> stalled_topics() const override {
-    return tables_ ? tables_->stalled_topics() : std::vector<std::string>();
-  }
+  std::vector<std::string> stalled_topics() const override { return problems_.stalled_topics(); }
+  std::vector<std::string> problems() const override { return problems_.texts(); }
+  Status check_complete() const override { return problems_.check_complete(); }
   std::optional<std::uint64_t> retained_bytes() const override { return retained_bytes_; }
 
   Status confirm(const std::string& /*position*/) override {
@@ -88,6 +92,7 @@ class PostgresSource final : public ImportSource {
     }
     reader_.reset();
     tables_.reset();
+    catalog_.reset();
     creating_since_.reset();
     replication_.reset();
     sql_.reset();
@@ -105,7 +110,7 @@ class PostgresSource final : public ImportSource {
   Status start_over(const std::string& stored) override {
     WEIR_TRY_ASSIGN(const SourcePosition position, SourcePosition::decode(stored));
     for (const auto& [topic, table] : position.tables) {
-      fresh_.tables[topic].key_types = table.key_types;
+      fresh_.tables[topic].form = table.form;
     }
     retained_bytes_ = retained_bytes_.value_or(0);
     return {};
@@ -182,7 +187,7 @@ class PostgresSource final : public ImportSource {
     position_.lsn = slot.confirmed;
     WEIR_TRY_ASSIGN(const Rows limit, sql_->query("SHOW max_slot_wal_keep_size"));
     if (limit.text(0, 0) == "-1") {
-      WEIR_WARN(
+      WEIR_INFO(
           "slot {} keeps all WAL while this import is stopped, which can fill the database's disk; "
           "set max_slot_wal_keep_size, and retire an import with `weir import --drop`",
           position_.slot);
@@ -191,6 +196,7 @@ class PostgresSource final : public ImportSource {
   }
 
   const PostgresSourceOptions options_;
+  SourceProblems problems_;
   SourcePosition fresh_;
   bool has_run_ = false;
   std::optional<std::uint64_t> retained_bytes_;
@@ -199,7 +205,8 @@ class PostgresSource final : public ImportSource {
   SourcePosition position_;
   std::unique_ptr<Connection> sql_;
   std::unique_ptr<Connection> replication_;
-  std::optional<std::vector<PublishedTable>> published_;  // until the first read()
+  std::optional<Catalog> catalog_;
+  bool has_topics_ = false;  // from the first read()
   std::optional<TableSet> tables_;
   std::optional<MonotonicTime> creating_since_;
   std::optional<SlotReader> reader_;

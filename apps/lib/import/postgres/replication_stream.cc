@@ -77,9 +77,13 @@ void read_relation(MessageReader& in, StreamMessage& message) {
   in.text();  // the name
   in.tag();   // the replica identity
   message.columns.resize(in.number<std::uint16_t>());
+  message.identity.clear();
   for (SourceColumn& column : message.columns) {
-    in.tag();  // whether it is in the identity
+    const bool is_in_identity = in.tag() != 0;
     column.name = in.text();
+    if (is_in_identity) {
+      message.identity.push_back(column.name);
+    }
     column.type = in.number<std::uint32_t>();
     in.number<std::uint32_t>();  // the type's modifier
   }
@@ -188,14 +192,20 @@ Status ReplicationStream::keep_alive(MonotonicTime now) {
   return send_status(true);
 }
 
+// The first message moves the slot. The second withdraws the flushed position, without which the
+// server never prefers this connection to another synchronous standby.
 Status ReplicationStream::send_status(bool wants_reply) {
-  std::array<char, 34> status{'r'};  // the time stays zero
-  char* at = status.data() + 1;
-  for (int i = 0; i < 3; ++i) {  // written, flushed and applied
-    at = store_be(at, confirmed_);
-  }
-  status.back() = wants_reply ? 1 : 0;
-  return replication_.copy({status.data(), status.size()});
+  const auto send = [this](Lsn flushed, char reply) {
+    std::array<char, 34> status{'r'};  // the time stays zero
+    char* at = status.data() + 1;
+    for (const Lsn lsn : {confirmed_, flushed, confirmed_}) {  // written, flushed and applied
+      at = store_be(at, lsn);
+    }
+    status.back() = reply;
+    return replication_.copy({status.data(), status.size()});
+  };
+  WEIR_TRY(send(confirmed_, 0));
+  return send(0, wants_reply ? 1 : 0);
 }
 
 void ReplicationStream::stop() {

@@ -14,7 +14,7 @@ struct StreamMessage {
     kKeepalive = 'k',  // lsn, wants_reply
     kBegin = 'B',      // lsn of its commit record, time, xid
     kCommit = 'C',     // lsn after its commit record
-    kRelation = 'R',   // table, columns
+    kRelation = 'R',   // table, columns, identity
     kInsert = 'I',     // table, row
     kUpdate = 'U',     // table, old_row, row
     kDelete = 'D',     // table, old_row
@@ -30,7 +30,8 @@ struct StreamMessage {
   std::uint32_t table = 0;
   std::vector<std::uint32_t> tables;
   std::vector<SourceColumn> columns;
-  SourceRow old_row;  // empty if the replica identity omits it
+  std::vector<std::string> identity;  // the columns of the replica identity
+  SourceRow old_row;                  // empty if the replica identity omits it
   SourceRow row;
   bool lacks_values = false;  // an unchanged TOAST value is in neither row
   std::string_view content;

@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::importing {
 
@@ -14,28 +15,44 @@ Result<ValueType> ValueTypes::of(std::uint32_t oid) {
     return found->second;
   }
   ValueType type{ValueType::kind_of(oid)};
-  if (type.kind == ValueType::Kind::kText) {
+  if (type.kind == ValueType::Kind::kMoney) {
+    WEIR_TRY_ASSIGN(const Rows scale, sql_.query("SELECT scale(1::money::numeric)"));
+    type.money_scale = static_cast<std::uint8_t>(scale.integer(0, 0));
+  } else if (type.kind == ValueType::Kind::kText) {
     WEIR_TRY_ASSIGN(
         const Rows inner,
-        sql_.query("SELECT typbasetype, typelem FROM pg_type WHERE oid = $1 AND (typtype = "
-                   "'d' OR typoutput = 'array_out'::regproc AND typdelim = ',')",
+        sql_.query("SELECT typbasetype, typelem, typtype = 'e' FROM pg_type WHERE oid = $1 AND "
+                   "(typtype IN ('d', 'e') OR typoutput = 'array_out'::regproc AND typdelim = ',')",
                    {std::to_string(oid)}));
-    if (inner.size() == 1) {
+    const bool is_enum = inner.size() == 1 && inner.is_true(0, 2);
+    if (inner.size() == 1 && !is_enum) {
       const bool is_domain = inner.integer(0, 0) != 0;
       WEIR_TRY_ASSIGN(type, of(static_cast<std::uint32_t>(inner.integer(0, is_domain ? 0 : 1))));
-      type = is_domain ? type : ValueType{type.is_array ? ValueType::Kind::kText : type.kind, true};
+      if (!is_domain && std::exchange(type.is_array, true)) {
+        type.kind = ValueType::Kind::kText;
+      }
     }
+    type.is_enum = is_enum;
   }
   return known_[oid] = type;
 }
 
 Result<std::optional<RowEncoder>> RowEncoder::make(std::span<const SourceColumn> columns,
                                                    std::span<const std::string> key,
-                                                   ValueTypes& types) {
+                                                   KeyText key_text, ValueTypes& types) {
   RowEncoder encoder;
+  encoder.key_text_ = key_text;
   std::vector<std::string> fields;
   for (const SourceColumn& column : columns) {
+    if (column.is_hidden) {
+      encoder.columns_.emplace_back();
+      fields.emplace_back();
+      continue;
+    }
     WEIR_TRY_ASSIGN(const ValueType type, types.of(column.type));
+    if (type.is_enum) {
+      encoder.enums_.push_back(fields.size());
+    }
     const std::string name = json_string(column.name);
     encoder.columns_.push_back({name + ":", type});
     fields.push_back(fmt::format(R"({{"field":{},{},"optional":true}})", name, type.schema()));
@@ -57,6 +74,7 @@ Result<std::optional<RowEncoder>> RowEncoder::make(std::span<const SourceColumn>
     encoder.key_start_ = fmt::format(R"({{"schema":{{"type":"struct","fields":[{}]}},"payload":)",
                                      fmt::join(key_fields, ","));
   }
+  std::erase(fields, "");
   encoder.event_start_ =
       fmt::format(R"({{"schema":{{"type":"struct","fields":[{{"field":"op","type":"string"}},)"
                   R"({{"field":"after","type":"struct","fields":[{}]}}]}},"payload":{{"op":")",
@@ -64,10 +82,11 @@ Result<std::optional<RowEncoder>> RowEncoder::make(std::span<const SourceColumn>
   return std::optional(std::move(encoder));
 }
 
-void RowEncoder::append_member(std::size_t column, const SourceRow& row, std::string& out) const {
+void RowEncoder::append_member(std::size_t column, std::optional<std::string_view> text,
+                               std::string& out) const {
   out += columns_[column].label;
-  if (row[column]) {
-    columns_[column].type.append_json(*row[column], out);
+  if (text) {
+    columns_[column].type.append_json(*text, out);
   } else {
     out += "null";
   }
@@ -75,12 +94,18 @@ void RowEncoder::append_member(std::size_t column, const SourceRow& row, std::st
 }
 
 bool RowEncoder::append_key(const SourceRow& row, std::string& out) const {
+  if (key_.empty()) {
+    return true;
+  }
   out.append(key_start_) += '{';
   for (const std::size_t column : key_) {
     if (!row[column]) {
       return false;
     }
-    append_member(column, row, out);
+    append_member(column,
+                  key_text_ == KeyText::kCanonical ? columns_[column].type.canonical(*row[column])
+                                                   : *row[column],
+                  out);
   }
   out.back() = '}';
   out.append(key_start_.empty() ? 0 : 1, '}');
@@ -90,10 +115,14 @@ bool RowEncoder::append_key(const SourceRow& row, std::string& out) const {
 void RowEncoder::append_event(char operation, const SourceRow& row, std::string& out) const {
   out.append(event_start_).append(1, operation).append(R"(","after":{)");
   for (std::size_t column = 0; column < columns_.size(); ++column) {
-    append_member(column, row, out);
+    if (!columns_[column].label.empty()) {
+      append_member(column, row[column], out);
+    }
   }
-  out.back() = '}';
-  out += "}}";
+  if (out.back() == ',') {
+    out.pop_back();
+  }
+  out += "}}}";
 }
 
 }  // namespace weir::importing

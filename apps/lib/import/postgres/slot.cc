@@ -139,6 +139,13 @@ Status release_slot(Connection& sql, const SourcePosition& position, bool is_res
   return {};
 }
 
+Result<bool> is_named_as_standby(Connection& sql) {
+  WEIR_TRY_ASSIGN(const Rows row, sql.query(R"sql(
+    SELECT FROM regexp_matches(current_setting('synchronous_standby_names'), '"[^"]*"|[^\s,()]+', 'g') name
+    WHERE lower(btrim(name[1], '"')) IN ('*', lower(current_setting('application_name'))))sql"));
+  return row.size() > 0;
+}
+
 Result<std::string> oldest_transactions(Connection& sql) {
   WEIR_TRY_ASSIGN(const Rows row, sql.query(R"sql(
     SELECT coalesce(string_agg(owner, ', '), 'none') FROM (

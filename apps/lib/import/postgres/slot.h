@@ -45,6 +45,9 @@ Error discontinuity(const std::string& cause);
 // Drops the slot, unless another log may need it. Errors: kNotFound.
 Status release_slot(Connection& sql, const SourcePosition& position, bool is_restored);
 
+// Whether synchronous_standby_names matches the import's connections.
+Result<bool> is_named_as_standby(Connection& sql);
+
 // Describes the oldest transactions that are open, for a warning.
 Result<std::string> oldest_transactions(Connection& sql);
 

@@ -17,6 +17,8 @@ constexpr Duration kCatalogInterval = std::chrono::seconds(10);
 constexpr Duration kCatalogCheckDelay = std::chrono::seconds(1);
 // The server sends each message by itself. A pause lets one system call receive many.
 constexpr Duration kReceivePause = std::chrono::milliseconds(1);
+constexpr Duration kLackingReported = std::chrono::minutes(1);
+constexpr Duration kIgnoredChangeReported = std::chrono::days(1);
 constexpr int kMessagesPerClockRead = 64;
 
 Timestamp commit_timestamp(std::int64_t time) {
@@ -24,11 +26,35 @@ Timestamp commit_timestamp(std::int64_t time) {
   return kYear2000 + (time / 1000);
 }
 
+Error other_reader(const std::string& slot) {
+  return {Errc::kUnavailable,
+          fmt::format("slot {} has another reader, or the connections lead to different "
+                      "servers; connect without a pooler",
+                      slot)};
+}
+
 }  // namespace
+
+// A walsender that has failed has released the slot. Its error follows the messages that it has sent.
+Error SlotReader::explain_lost_slot() {
+  const MonotonicTime until = system_clock().monotonic() + std::chrono::seconds(5);
+  while (system_clock().monotonic() < until) {
+    if (const auto message = stream_.next(kBusyCommitInterval); !message.ok()) {
+      return message.error();
+    }
+  }
+  return other_reader(position_.slot);
+}
 
 Status SlotReader::start() {
   WEIR_TRY_ASSIGN(const Continuation before,
                   check_continuity(ports_.sql, ports_.replication, position_));
+  // Such a database accepts any bytes, and one row that is not UTF-8 would end the stream for good.
+  WEIR_TRY_ASSIGN(const Rows encoding, ports_.sql.query("SHOW server_encoding"));
+  if (encoding.text(0, 0) == "SQL_ASCII") {
+    WEIR_TRY(ports_.replication.execute("SET client_encoding = 'SQL_ASCII'"));
+    changes_.validate_text();
+  }
   Status started =
       stream_.start(position_.slot, ports_.options.publication, position_.last_commit.lsn);
   // Only a slot that this connection holds cannot move any more.
@@ -38,10 +64,8 @@ Status SlotReader::start() {
   }
   if (!slot || slot->reader != ports_.replication.server_process() ||
       slot->confirmed != before.slot.confirmed) {
-    return Error(Errc::kUnavailable,
-                 fmt::format("slot {} has another reader, or the connections lead to different "
-                             "servers; connect without a pooler",
-                             position_.slot));
+    return started.ok() && slot && slot->reader == 0 ? explain_lost_slot()
+                                                     : other_reader(position_.slot);
   }
   WEIR_TRY(std::move(started));
   time_ = position_.last_commit.time;
@@ -51,24 +75,37 @@ Status SlotReader::start() {
   retained_bytes_ = slot->retained_bytes;
   catalog_due_ = system_clock().monotonic() + kCatalogInterval;
   WEIR_TRY_ASSIGN(end_mark_, emit_mark(ports_.sql));
+  return check_standby();
+}
+
+Status SlotReader::check_standby() {
+  WEIR_TRY_ASSIGN(is_standby_, is_named_as_standby(ports_.sql));
+  if (is_standby_) {
+    ports_.problems.set(
+        SourceProblems::Kind::kStandby, "",
+        "synchronous_standby_names matches the import, so it can acknowledge commits that no "
+        "standby has; list only the names of the standbys in that setting");
+    commit_within(Duration::zero());
+  } else {
+    ports_.problems.clear(SourceProblems::Kind::kStandby, "");
+  }
   return {};
 }
 
 bool SlotReader::is_caught_up() const {
-  return end_mark_.empty() && !transaction_ && !has_records_ && !tables_.has_work();
+  return end_mark_.empty() && !transaction_ && !has_records_ && !copier_.is_appending() &&
+         !tables_.has_work();
 }
 
 // The catalog is read after the position, so it shows all DDL before it, also in a backlog.
 Result<bool> SlotReader::is_consistent() {
-  if (awaits_last_commit_ || has_records_ || tables_.has_work()) {
+  if (awaits_last_commit_ || has_records_ || copier_.is_appending() || tables_.has_work()) {
     return false;
   }
-  const auto published = read_publication(ports_.sql, ports_.options.publication);
-  if (published.ok() && tables_.is_current(*published)) {
-    return true;
-  }
-  catalog_due_ = {};
-  return false;
+  WEIR_TRY_ASSIGN(const bool is_visible, streamed_.await_visible(ports_.sql));
+  WEIR_TRY_ASSIGN(const bool is_current, tables_.is_current());
+  catalog_due_ = is_current ? catalog_due_ : MonotonicTime();
+  return is_visible && is_current;
 }
 
 void SlotReader::commit_within(Duration time) {
@@ -85,12 +122,18 @@ Status SlotReader::check_catalog(ImportWriter& out, MonotonicTime now) {
   catalog_due_ = now + kCatalogInterval;
   WEIR_TRY_ASSIGN(const auto slot, SlotState::of(ports_.sql, position_.slot));
   retained_bytes_ = slot ? slot->retained_bytes : 0;
-  auto published = read_publication(ports_.sql, ports_.options.publication);
-  if (!published.ok()) {
-    return as_outage(published.error());
+  WEIR_TRY(check_standby());
+  ports_.problems.expire(SourceProblems::Kind::kLacksValues, now - kLackingReported);
+  ports_.problems.expire(SourceProblems::Kind::kIgnoredChange, now - kIgnoredChangeReported);
+  if (const Status ready = ports_.catalog.check_server(); !ready.ok()) {
+    return as_outage(ready.error());
   }
-  WEIR_TRY_ASSIGN(const TableSet::Update update, tables_.update(*std::move(published), out));
-  changes_.forget_encoders();
+  // If the catalog does not show the stream's DDL yet, that only costs a copy.
+  WEIR_TRY(streamed_.await_visible(ports_.sql).status());
+  WEIR_TRY_ASSIGN(const TableSet::Update update, tables_.update(out));
+  if (update.has_new_catalog) {
+    changes_.forget_encoders();
+  }
   if (update.has_new_copy) {
     copier_.restart();
   }
@@ -116,20 +159,22 @@ Status SlotReader::sweep(const ImportedTable& table, ImportWriter& out) {
 }
 
 Status SlotReader::work_between_transactions(ImportWriter& out, MonotonicTime now) {
-  if (now >= catalog_due_) {
+  if (now >= catalog_due_ || tables_.has_doubts()) {
     return check_catalog(out, now);
   }
   if (const ImportedTable* const stale = tables_.next_to_sweep()) {
     return sweep(*stale, out);
   }
-  const ImportedTable* const table = tables_.next_to_copy();
-  if (is_copying_ != (table != nullptr)) {
-    is_copying_ = table != nullptr;
-    copier_.restart();
-  }
-  WEIR_TRY_ASSIGN(const bool is_known, table != nullptr ? copier_.step(*table, out, now) : true);
+  WEIR_TRY_ASSIGN(const bool is_known, copier_.step(out, now));
   catalog_due_ = is_known ? catalog_due_ : now;
   return {};
+}
+
+Result<bool> SlotReader::append(ImportWriter& out) {
+  WEIR_TRY(keep_alive());
+  has_records_ = true;
+  WEIR_TRY(copier_.append(out, commit_timestamp(time_)));
+  return !copier_.is_appending();
 }
 
 Result<bool> SlotReader::read(ImportWriter& out, Duration timeout) {
@@ -140,6 +185,9 @@ Result<bool> SlotReader::read(ImportWriter& out, Duration timeout) {
     WEIR_TRY(work_between_transactions(out, now));
     now = system_clock().monotonic();
   }
+  if (copier_.is_appending()) {
+    return append(out);
+  }
   for (int count = 1; transaction_ || now < commit_due_; ++count) {
     if (now >= deadline && count > 1) {
       return false;
@@ -149,7 +197,8 @@ Result<bool> SlotReader::read(ImportWriter& out, Duration timeout) {
       internal::pause_for(kReceivePause);
       WEIR_TRY_ASSIGN(has_received, receive(out, Duration::zero()));
     }
-    if (!has_received && !transaction_ && has_records_) {
+    const bool is_awaited = is_standby_ && commit_due_ != MonotonicTime::max();
+    if (!has_received && !transaction_ && (has_records_ || is_awaited)) {
       break;
     }
     WEIR_TRY(has_received ? Status() : receive(out, deadline - now).status());
@@ -174,7 +223,7 @@ Status SlotReader::pass(Lsn lsn) {
   }
   if (lsn > position_.lsn) {
     position_.lsn = lsn;
-    commit_within(kIdleCommitInterval);
+    commit_within(is_standby_ ? kBusyCommitInterval : kIdleCommitInterval);
   }
   return {};
 }
@@ -193,9 +242,8 @@ Status SlotReader::handle(const StreamMessage& message, ImportWriter& out) {
     case Kind::kBegin:
       transaction_ = {message.lsn, message.time};
       time_ = std::max(time_, message.time);
-      if (is_copying_) {
-        copier_.on_transaction(message.xid);
-      }
+      streamed_.add(message.xid);
+      changes_.begin(message.xid, message.lsn);
       return {};
     case Kind::kCommit:
       awaits_last_commit_ = awaits_last_commit_ && transaction_ != position_.last_commit;
@@ -232,7 +280,7 @@ Result<bool> SlotReader::apply(const StreamMessage& message, ImportWriter& out) 
     case Kind::kMessage: {
       const bool is_end = !end_mark_.empty() && message.content == end_mark_;
       end_mark_.erase(0, is_end ? std::string::npos : 0);
-      WEIR_TRY_ASSIGN(const bool is_chunk, copier_.on_mark(message.content, tables_, out, time));
+      WEIR_TRY_ASSIGN(const bool is_chunk, copier_.on_mark(message.content, out, time));
       if (is_end || is_chunk) {
         commit_within(Duration::zero());
       }

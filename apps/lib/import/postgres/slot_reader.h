@@ -19,6 +19,8 @@ class SlotReader {
     Connection& sql;
     Connection& replication;
     const PostgresSourceOptions& options;
+    Catalog& catalog;
+    SourceProblems& problems;
   };
 
   SlotReader(const Ports& ports, SourcePosition& position, TableSet& tables)
@@ -27,8 +29,9 @@ class SlotReader {
         tables_(tables),
         stream_(ports.replication, ports.options.timeout),
         types_(ports.sql),
-        copier_(ports.sql, types_),
-        changes_(tables, types_, copier_) {}
+        copier_({ports.sql, ports.catalog, tables, types_, streamed_, ports.problems,
+                 [this] { keep_alive().ignore("the next read fails too"); }}),
+        changes_(tables, types_, copier_, ports.problems) {}
 
   // Acquires the slot, and checks that it continues the position.
   Status start();
@@ -43,6 +46,9 @@ class SlotReader {
   std::uint64_t retained_bytes() const { return retained_bytes_; }
 
  private:
+  Error explain_lost_slot();
+  Status check_standby();
+  Result<bool> append(ImportWriter& out);
   Status check_catalog(ImportWriter& out, MonotonicTime now);
   Status sweep(const ImportedTable& table, ImportWriter& out);
   Status work_between_transactions(ImportWriter& out, MonotonicTime now);
@@ -58,13 +64,14 @@ class SlotReader {
   TableSet& tables_;
   ReplicationStream stream_;
   ValueTypes types_;
+  StreamedTransactions streamed_;
   TableCopier copier_;
   ChangeWriter changes_;
 
   bool awaits_last_commit_ = false;  // it comes again, and proves that the history is the same
   std::optional<SourcePosition::Commit> transaction_;  // the one that is being received
-  std::int64_t time_ = 0;  // the latest of a commit; concurrent ones are not in the order of time
-  bool is_copying_ = true;
+  std::int64_t time_ = 0;    // the latest of a commit; concurrent ones are not in the order of time
+  bool is_standby_ = false;  // commits of the database may wait for a confirmation
   bool has_records_ = false;  // or any other change of the position that an idle stream commits
   MonotonicTime commit_due_ = MonotonicTime::max();
   MonotonicTime catalog_due_{};

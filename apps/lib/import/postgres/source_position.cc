@@ -2,6 +2,7 @@
 
 #include <weir/runtime/crc32c.h>
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace weir::importing {
@@ -10,9 +11,40 @@ namespace {
 using nlohmann::json;
 
 constexpr int kSourcePositionVersion = 1;
+// Only while it has work that 0.5 would forget, so that instances can be upgraded one by one.
+constexpr int kRepairingPositionVersion = 2;
 constexpr FactsDigest TableDigest::* kDigestLists[] = {
     &TableDigest::membership, &TableDigest::columns, &TableDigest::column_versions,
     &TableDigest::type_definitions, &TableDigest::partitions};
+
+json details_to_json(const TableDigest::Details& details) {
+  json out = {details.forms.count,         details.forms.checksum,
+              details.type_versions.count, details.type_versions.checksum,
+              details.key_constraint,      details.money_scale};
+  for (const TablePartition& partition : details.partitions) {
+    out.insert(out.end(), {partition.oid, partition.storage, partition.version});
+  }
+  return out;
+}
+
+TableDigest::Details details_from_json(const json& in) {
+  TableDigest::Details details{{in.at(0).get<std::size_t>(), in.at(1)},
+                               {in.at(2).get<std::size_t>(), in.at(3)},
+                               in.at(4),
+                               in.at(5),
+                               {}};
+  for (std::size_t i = 6; i < in.size(); i += 3) {
+    details.partitions.push_back({in.at(i), in.at(i + 1), in.at(i + 2)});
+  }
+  return details;
+}
+
+template <class T>
+void put_unless_default(json& out, const char* name, const T& value) {
+  if (value != T()) {
+    out[name] = value;
+  }
+}
 
 json table_to_json(const TablePosition& table) {
   json digest = json::array({table.digest.storage});
@@ -20,13 +52,27 @@ json table_to_json(const TablePosition& table) {
     digest.push_back((table.digest.*list).count);
     digest.push_back((table.digest.*list).checksum);
   }
-  json out = {{"key", table.key_types}, {"digest", digest}};
-  if (table.copies_from) {
-    out["copiesFrom"] = *table.copies_from;
-    out["cursor"] = table.cursor;
+  json out = {{"table", table.form.table}, {"key", table.form.key_types}, {"digest", digest}};
+  put_unless_default(out, "canonical", table.form.key_text == KeyText::kCanonical);
+  put_unless_default(out, "hasInserts", table.form.has_inserts);
+  put_unless_default(out, "hasGap", table.has_gap);
+  put_unless_default(out, "lacking", table.lacking);
+  put_unless_default(out, "unknownMarks", table.unknown_marks);
+  put_unless_default(out, "unknownPartitions", table.unknown_partitions);
+  if (table.digest.details) {
+    out["details"] = details_to_json(*table.digest.details);
   }
-  if (!table.unknown_partitions.empty()) {
-    out["unknownPartitions"] = table.unknown_partitions;
+  if (table.copy) {
+    out["copiesFrom"] = table.copies_all() ? 0 : 1;
+    out["cursor"] = table.copy->cursor;
+    put_unless_default(out, "copiesPartitions", table.copy->partitions);
+  }
+  if (table.prune_part) {
+    out["prunePart"] = *table.prune_part;
+  }
+  if (table.copied) {
+    const SourceSnapshot& snapshot = table.copied->snapshot;
+    out["copied"] = {snapshot.oldest, snapshot.end, snapshot.open, table.copied->end};
   }
   if (table.sweep) {
     json& ends = out["sweepEnds"] = json::array();
@@ -40,7 +86,9 @@ json table_to_json(const TablePosition& table) {
 
 TablePosition table_from_json(const json& in) {
   TablePosition table;
-  in.at("key").get_to(table.key_types);
+  table.form = {in.value("table", ""), in.at("key"),
+                in.value("canonical", false) ? KeyText::kCanonical : KeyText::kVerbatim,
+                in.value("hasInserts", false)};
   const json& digest = in.at("digest");
   std::size_t next = 0;
   digest.at(next++).get_to(table.digest.storage);
@@ -48,10 +96,23 @@ TablePosition table_from_json(const json& in) {
     digest.at(next++).get_to((table.digest.*list).count);
     digest.at(next++).get_to((table.digest.*list).checksum);
   }
-  if (in.contains("copiesFrom")) {
-    in.at("copiesFrom").get_to(table.copies_from.emplace());
-    in.at("cursor").get_to(table.cursor);
+  if (in.contains("details")) {
+    table.digest.details = details_from_json(in.at("details"));
   }
+  if (in.contains("copiesFrom")) {
+    in.at("cursor").get_to(table.copy.emplace().cursor);
+    table.copy->partitions = in.value("copiesPartitions", table.copy->partitions);
+  }
+  if (in.contains("prunePart")) {
+    in.at("prunePart").get_to(table.prune_part.emplace());
+  }
+  if (in.contains("copied")) {
+    const json& copied = in.at("copied");
+    table.copied = {{copied.at(0).get<Xid>(), copied.at(1), copied.at(2)}, copied.at(3)};
+  }
+  table.has_gap = in.value("hasGap", false);
+  table.lacking = in.value("lacking", table.lacking);
+  table.unknown_marks = in.value("unknownMarks", table.unknown_marks);
   table.unknown_partitions = in.value("unknownPartitions", table.unknown_partitions);
   if (in.contains("sweepEnds")) {
     in.at("sweepPart").get_to(table.sweep.emplace().part);
@@ -76,34 +137,34 @@ bool FactsDigest::is_start_of(std::span<const std::string> facts) const {
   return count <= facts.size() && of(facts.first(count)) == *this;
 }
 
-TableDigest TableDigest::of(const PublishedTable& table) {
-  return {.membership = FactsDigest::of({&table.membership, 1}),
-          .storage = table.storage,
-          .columns = FactsDigest::of(table.columns),
-          .column_versions = FactsDigest::of(table.column_versions),
-          .type_definitions = FactsDigest::of(table.type_definitions),
-          .partitions = FactsDigest::of(table.partitions)};
+FactsDigest membership_digest(const PublishedTable& table, std::uint32_t storage) {
+  std::string fact = table.facts.membership;
+  if (const std::size_t at = fact.find('@'); at != std::string::npos) {
+    fact.replace(at, 1, std::to_string(storage));
+  }
+  return FactsDigest::of({&fact, 1});
 }
 
-// ALTER TYPE ... USING and a volatile default rewrite the table. So do VACUUM FULL and TRUNCATE,
-// which alter no column.
-std::string_view TableDigest::silent_change(const PublishedTable& now) const {
-  if (membership != FactsDigest::of({&now.membership, 1})) {
-    return "it was replaced, truncated or rewritten, or its publication has changed";
+FactsDigest partitions_digest(std::span<const TablePartition> partitions) {
+  std::vector<std::string> facts;
+  for (const TablePartition& partition : partitions) {
+    facts.push_back(fmt::format("{} {} {}", partition.oid, partition.storage, partition.version));
   }
-  if (!columns.is_start_of(now.columns) ||
-      (storage != now.storage && column_versions != FactsDigest::of(now.column_versions))) {
-    return "its columns have changed";
-  }
-  if (now.last_filled > columns.count) {
-    return "it has a new column with a default";
-  }
-  if (!type_definitions.is_start_of(now.type_definitions)) {
-    return "the type of a column has changed";
-  }
-  return partitions.is_start_of(now.partitions) && now.last_rewritten <= partitions.count
-             ? ""
-             : "its partitions have changed";
+  return FactsDigest::of(facts);
+}
+
+TableDigest TableDigest::of(const PublishedTable& table) {
+  const TableFacts& facts = table.facts;
+  const bool lists_partitions = table.partitions.size() <= kListedPartitionsMax;
+  return {.membership = membership_digest(table, facts.storage),
+          .storage = facts.storage,
+          .columns = FactsDigest::of(facts.columns),
+          .column_versions = FactsDigest::of(facts.column_versions),
+          .type_definitions = FactsDigest::of(facts.type_definitions),
+          .partitions = partitions_digest(table.partitions),
+          .details = Details{FactsDigest::of(facts.forms), FactsDigest::of(facts.type_versions),
+                             table.key.constraint, facts.money_scale,
+                             lists_partitions ? table.partitions : std::vector<TablePartition>()}};
 }
 
 std::string SourcePosition::encode() const {
@@ -113,9 +174,13 @@ std::string SourcePosition::encode() const {
               {"timeline", timeline},
               {"lsn", lsn},
               {"commit", {last_commit.lsn, last_commit.time}},
+              {"horizon", horizon},
               {"tables", json::object()}};
   for (const auto& [topic, table] : tables) {
     out["tables"][topic] = table_to_json(table);
+    if (table.prune_part || !table.lacking.empty()) {
+      out["postgres"] = kRepairingPositionVersion;
+    }
   }
   return out.dump();
 }
@@ -123,7 +188,8 @@ std::string SourcePosition::encode() const {
 Result<SourcePosition> SourcePosition::decode(const std::string& text) {
   try {
     const json in = json::parse(text);
-    if (in.at("postgres") != kSourcePositionVersion) {
+    if (in.at("postgres") != kSourcePositionVersion &&
+        in.at("postgres") != kRepairingPositionVersion) {
       return Error(Errc::kUnsupported,
                    "a newer version wrote this import's position; upgrade Weir");
     }
@@ -134,6 +200,7 @@ Result<SourcePosition> SourcePosition::decode(const std::string& text) {
     in.at("lsn").get_to(position.lsn);
     in.at("commit").at(0).get_to(position.last_commit.lsn);
     in.at("commit").at(1).get_to(position.last_commit.time);
+    position.horizon = in.value("horizon", Xid{0});
     for (const auto& [topic, table] : in.at("tables").items()) {
       position.tables[topic] = table_from_json(table);
     }

@@ -1,8 +1,8 @@
 #include "apps/lib/import/postgres/table_copier.h"
 
+#include "apps/lib/import/postgres/repair_plan.h"
 #include "apps/lib/import/postgres/slot.h"
 
-#include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
@@ -13,17 +13,17 @@
 namespace weir::importing {
 namespace {
 
-constexpr std::size_t kFirstChunkRows = 1000;
-constexpr int kChunkFailuresMax = 5;
+constexpr std::size_t kKeysPerLookup = 5000;
 constexpr Duration kCopyDelayWarned = std::chrono::seconds(10);
 
-// The stream has only the low half of a transaction id.
-std::uint32_t low_xid(const Rows& rows, int row, int column) {
-  return static_cast<std::uint32_t>(rows.integer(row, column));
-}
-
-bool precedes(std::uint32_t xid, std::uint32_t other) {
-  return static_cast<std::int32_t>(xid - other) < 0;
+// Returns whether the COPY had no more rows.
+Result<bool> discard_rest_of_copy(Connection& sql) {
+  for (bool is_first = true;; is_first = false) {
+    WEIR_TRY_ASSIGN(const std::string_view line, sql.read_copy());
+    if (line.empty()) {
+      return is_first;
+    }
+  }
 }
 
 }  // namespace
@@ -36,105 +36,196 @@ Result<std::string> emit_mark(Connection& sql) {
 
 void TableCopier::restart() {
   barrier_.reset();
-  streamed_.clear();
   table_ = 0;
   mark_.clear();
   has_stream_arrived_ = false;
 }
 
-// A commit is streamed before it is visible, for as long as it waits for a synchronous standby.
-Result<bool> TableCopier::sees_streamed() {
-  WEIR_TRY_ASSIGN(const Rows snapshot,
-                  sql_.query("SELECT pg_snapshot_xmin(s), pg_snapshot_xmax(s), xid FROM "
-                             "pg_current_snapshot() s LEFT JOIN pg_snapshot_xip(s) xid ON true"));
-  std::vector<std::uint32_t> open;
-  for (int i = 0; i < snapshot.size() && !snapshot.is_null(i, 2); ++i) {
-    open.push_back(low_xid(snapshot, i, 2));
-  }
-  const std::uint32_t end = low_xid(snapshot, 0, 1);
-  std::erase_if(streamed_, [&](std::uint32_t xid) {
-    return precedes(xid, end) && std::ranges::find(open, xid) == open.end();
-  });
-  if (barrier_ && !precedes(*barrier_, low_xid(snapshot, 0, 0))) {
-    return false;
-  }
-  barrier_ = low_xid(snapshot, 0, 0) - 1;  // or it would seem recent again after a wraparound
-  return streamed_.empty();
-}
-
-// The lock precedes the snapshot, because an older snapshot would find a rewritten table empty.
-Status TableCopier::read_chunk(const ImportedTable& table, ImportWriter& out) {
-  const PublishedTable& catalog = table.catalog;
-  WEIR_TRY_ASSIGN(
-      const Rows locked,
-      sql_.query(fmt::format("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK {}{} IN "
-                             "ACCESS SHARE MODE; SELECT {}::regclass::oid",
-                             catalog.is_partitioned ? "" : "ONLY ", catalog.sql(),
-                             quote_literal(catalog.sql()))));
-  if (locked.integer(0, 0) != catalog.oid) {
-    return Error(Errc::kUnavailable, "it was replaced");
-  }
-  WEIR_TRY_ASSIGN(const bool is_current, sees_streamed());
-  if (!is_current || !has_stream_arrived_) {
-    WEIR_TRY(sql_.execute("COMMIT"));
-    WEIR_TRY_ASSIGN(mark_, is_current ? emit_mark(sql_) : std::string());
-    return {};
-  }
-  TablePosition& position = *table.position;
-  if (position.sweep && position.copies_from == 0 && position.cursor.empty()) {
-    WEIR_TRY_ASSIGN(position.sweep->ends, out.end_offsets(table.topic));
-  }
-  const bool continues = !position.cursor.empty() && position.cursor == chunk_.cursor();
-  WEIR_TRY(chunk_.read(sql_, types_, catalog, position,
-                       continues ? chunk_.rows_that_fit() : kFirstChunkRows));
-  WEIR_TRY(sql_.execute("COMMIT"));
-  WEIR_TRY_ASSIGN(mark_, emit_mark(sql_));
-  table_ = catalog.oid;
-  return {};
-}
-
-Result<bool> TableCopier::step(const ImportedTable& table, ImportWriter& out, MonotonicTime now) {
-  if (!mark_.empty() || now < due_) {
-    return true;
-  }
+Result<bool> TableCopier::is_ready(const ImportedTable& table, MonotonicTime now) {
   if (!barrier_) {
-    WEIR_TRY_ASSIGN(const Rows own, sql_.query("SELECT pg_current_xact_id()"));
-    barrier_ = low_xid(own, 0, 0);
+    WEIR_TRY_ASSIGN(const Rows own, ports_.sql.query("SELECT pg_current_xact_id()"));
+    barrier_ = static_cast<Xid>(own.integer(0, 0));
   }
-  const Status read = read_chunk(table, out);
-  if (read.ok() && !mark_.empty()) {
+  WEIR_TRY_ASSIGN(const SourceSnapshot snapshot, SourceSnapshot::of(ports_.sql));
+  if (ports_.streamed.are_seen_by(snapshot) &&
+      (has_stream_arrived_ || snapshot.sees_all_through(*barrier_))) {
     waits_since_.reset();
-    failures_ = 0;
-    return true;
+    WEIR_TRY_ASSIGN(mark_, has_stream_arrived_ ? std::string() : emit_mark(ports_.sql));
+    return has_stream_arrived_;
   }
-  if (read.ok()) {
-    WEIR_TRY(warn_of_delay(table, now));
-    return true;
-  }
-  Error error = Error(read.error()).with_context("copy table " + json_string(table.catalog.text()));
-  if (!sql_.execute("ROLLBACK").ok() ||
-      (++failures_ >= kChunkFailuresMax && !is_retriable(error.code()))) {
-    return error;
-  }
-  restart();
-  if (failures_ == kChunkFailuresMax) {
-    WEIR_WARN("{}; the stream continues, and the copy is retried", error.message());
-  }
-  due_ = system_clock().monotonic() + std::min(failures_, 20) * std::chrono::milliseconds(250);
-  return false;
-}
-
-Status TableCopier::warn_of_delay(const ImportedTable& table, MonotonicTime now) {
-  has_warned_ = has_warned_ && waits_since_.has_value();
   waits_since_ = waits_since_.value_or(now);
   const Duration waited = now - *waits_since_;
   due_ = now + std::min<Duration>(waited / 4, std::chrono::milliseconds(500));
   if (waited >= kCopyDelayWarned && !std::exchange(has_warned_, true)) {
-    WEIR_TRY_ASSIGN(const std::string owners, oldest_transactions(sql_));
-    WEIR_WARN("the copy of table {} waits until open transactions have ended; the oldest: {}",
-              json_string(table.catalog.text()), owners);
+    WEIR_TRY_ASSIGN(const std::string owners, oldest_transactions(ports_.sql));
+    ports_.problems.set(
+        SourceProblems::Kind::kDelayed, "",
+        fmt::format("the copy of table {} waits until open transactions have ended; the oldest: {}",
+                    table.catalog.text(), owners));
+  }
+  return false;
+}
+
+Status TableCopier::read_rows(const ImportedTable& table, TableSql& statements, Pace& pace) {
+  const std::set<std::string>& lacking = table.position->lacking;
+  const auto count = static_cast<std::ptrdiff_t>(std::min(pace.keys, lacking.size()));
+  answered_ = {lacking.begin(), std::next(lacking.begin(), count)};
+  WEIR_TRY(pace.job == Job::kCopy ? statements.copy_next(*table.position->copy, pace.rows)
+                                  : statements.copy_keys(answered_));
+  WEIR_TRY_ASSIGN(const bool has_ended, chunk_.read(ports_.sql, *encoder_));
+  WEIR_TRY_ASSIGN(const bool has_all, has_ended ? true : discard_rest_of_copy(ports_.sql));
+  if (pace.job == Job::kCopy) {
+    is_last_ = has_all && chunk_.size() < pace.rows;
+    pace.rows = is_last_ ? Pace().rows : chunk_.rows_that_fit();
+  } else if (has_all) {
+    pace.keys = std::min(Pace().keys, chunk_.rows_that_fit());
+  } else {
+    pace.keys = std::max<std::size_t>(1, chunk_.size() / 2);
+    answered_.clear();
+    chunk_.clear();
   }
   return {};
+}
+
+Status TableCopier::read_absent(const ImportedTable& table, TableSql& statements,
+                                std::span<const std::string> keys) {
+  chunk_.clear();
+  for (std::size_t at = 0; at < keys.size(); at += kKeysPerLookup) {
+    const auto absent =
+        statements.absent_keys(keys.subspan(at, std::min(kKeysPerLookup, keys.size() - at)));
+    if (!absent.ok()) {
+      if (!is_retriable(absent.error().code())) {
+        plan_new_copy(table.catalog, *table.position, "its partitions have changed");
+      }
+      return absent.error();
+    }
+    for (const std::string& key : *absent) {
+      chunk_.add_tombstone(key);
+    }
+    ports_.keep_alive();
+  }
+  return {};
+}
+
+Status TableCopier::begin_append(TableSql& statements) {
+  WEIR_TRY_ASSIGN(SourceSnapshot snapshot, SourceSnapshot::of(ports_.sql));
+  WEIR_TRY_ASSIGN(const Rows end, ports_.sql.query("SELECT pg_current_wal_insert_lsn()"));
+  WEIR_TRY(statements.copy_all());
+  WEIR_TRY_ASSIGN(is_last_, chunk_.read(ports_.sql, *encoder_));
+  appended_ = {std::move(snapshot), parse_lsn(end.text(0, 0))};
+  return {};
+}
+
+// Returns false if the catalog has changed. Lacking rows take turns with other work, because they
+// may never end.
+Result<bool> TableCopier::read_chunk(const ImportedTable& table, ImportWriter& out) {
+  TablePosition& position = *table.position;
+  Pace& pace = paces_[table.topic];
+  const bool may_do_other = position.lacking.empty() || pace.job == Job::kLacking;
+  pace.job = Job::kLacking;
+  ImportWriter::Keys live;
+  if (may_do_other && position.copy) {
+    pace.job = Job::kCopy;
+  } else if (may_do_other && position.prune_part) {
+    pace.job = Job::kPrune;
+    WEIR_TRY_ASSIGN(live, out.live_keys(table.topic, *position.prune_part, ports_.keep_alive));
+    next_part_ = live.next_part;
+  }
+  if (position.sweep && position.is_before_copy()) {
+    WEIR_TRY_ASSIGN(position.sweep->ends, out.end_offsets(table.topic));
+  }
+  TableSql statements(ports_.sql, table.catalog);
+  WEIR_TRY_ASSIGN(const bool is_current, statements.begin(ports_.catalog));
+  WEIR_TRY_ASSIGN(encoder_, RowEncoder::make(table.catalog.columns, table.catalog.key.names,
+                                             position.form.key_text, ports_.types));
+  if (!is_current || !encoder_) {
+    return false;
+  }
+  if (table.catalog.has_key()) {
+    WEIR_TRY(pace.job == Job::kPrune ? read_absent(table, statements, live.keys)
+                                     : read_rows(table, statements, pace));
+    WEIR_TRY(ports_.sql.execute("COMMIT"));
+    WEIR_TRY_ASSIGN(mark_, emit_mark(ports_.sql));
+  } else {
+    WEIR_TRY(begin_append(statements));
+  }
+  table_ = table.catalog.oid;
+  return true;
+}
+
+Error TableCopier::note_failure(const ImportedTable& table, const Error& error) {
+  Error failure = Error(error).with_context("copy table " + table.catalog.text());
+  ports_.problems.on_read_failure(table.topic, failure, system_clock().monotonic() - began_at_);
+  if (error.code() == Errc::kTimedOut) {
+    std::size_t& rows = paces_[table.topic].rows;
+    rows = std::max<std::size_t>(1, rows / 4);
+  }
+  return failure;
+}
+
+Result<bool> TableCopier::step(ImportWriter& out, MonotonicTime now) {
+  const ImportedTable* const table = ports_.tables.next_to_read(last_table_, now);
+  if (table == nullptr || !waits_since_) {
+    waits_since_.reset();
+    has_warned_ = false;
+    ports_.problems.clear(SourceProblems::Kind::kDelayed, "");
+  }
+  WEIR_TRY_ASSIGN(const bool is_due,
+                  table != nullptr && mark_.empty() && now >= due_ ? is_ready(*table, now) : false);
+  if (!is_due) {
+    return true;
+  }
+  last_table_ = table->catalog.oid;
+  began_at_ = now;
+  const Result<bool> read = read_chunk(*table, out);
+  if (read.ok() && *read) {
+    return true;
+  }
+  const Error failure =
+      note_failure(*table, read.ok() ? Error(Errc::kUnavailable, "its definition keeps changing")
+                                     : read.error());
+  if (!ports_.sql.execute("ROLLBACK").ok()) {
+    return Error(Errc::kUnavailable, failure.message());
+  }
+  return false;
+}
+
+void TableCopier::end_copy(const ImportedTable& table) {
+  table.position->copy.reset();
+  paces_.erase(table.topic);
+  WEIR_INFO("table {} is copied to topic {}", table.catalog.text(), table.topic);
+}
+
+// Only an outage discards the rows that are written, so a failure is reported as one.
+Status TableCopier::append(ImportWriter& out, Timestamp time) {
+  const ImportedTable& table = *ports_.tables.find(table_);
+  if (const Status written = chunk_.write(out, table.topic, time); !written.ok()) {
+    return written.error().code() != Errc::kRecordTooLarge
+               ? written
+               : Error(Errc::kUnavailable, note_failure(table, written.error()).message());
+  }
+  if (!is_last_) {
+    const Result<bool> has_ended = chunk_.read(ports_.sql, *encoder_);
+    is_last_ = has_ended.ok() && *has_ended;
+    return has_ended.ok()
+               ? Status()
+               : Error(Errc::kUnavailable, note_failure(table, has_ended.error()).message());
+  }
+  WEIR_TRY(ports_.sql.execute("COMMIT"));
+  WEIR_TRY_ASSIGN(mark_, emit_mark(ports_.sql));
+  table_ = 0;
+  table.position->copied = std::exchange(appended_, std::nullopt);
+  table.position->form.has_inserts = true;
+  ports_.problems.on_read_success(table.topic);
+  end_copy(table);
+  return {};
+}
+
+// The chunk's row is still written, so that one which changes all the time does not fall behind.
+void TableCopier::on_lacking(std::uint32_t table, const std::string& key_literal) {
+  if (table == table_) {
+    answered_.erase(key_literal);
+  }
 }
 
 void TableCopier::on_truncate(std::uint32_t table) {
@@ -143,23 +234,36 @@ void TableCopier::on_truncate(std::uint32_t table) {
   }
 }
 
-Result<bool> TableCopier::on_mark(std::string_view mark, const TableSet& tables, ImportWriter& out,
-                                  Timestamp time) {
+Result<bool> TableCopier::on_mark(std::string_view mark, ImportWriter& out, Timestamp time) {
   if (mark_.empty() || mark != mark_) {
     return false;
   }
   mark_.clear();
   has_stream_arrived_ = true;
-  const ImportedTable* const table = tables.find(std::exchange(table_, 0));
+  const ImportedTable* const table = ports_.tables.find(std::exchange(table_, 0));
   if (table == nullptr) {
     return true;
   }
-  WEIR_TRY(chunk_.write(out, table->topic, time));
-  table->position->cursor = chunk_.cursor();
-  if (chunk_.is_last()) {
-    table->position->copies_from.reset();
-    table->position->cursor.clear();
-    WEIR_INFO("table {} is copied", json_string(table->catalog.text()));
+  if (const Status written = chunk_.write(out, table->topic, time); !written.ok()) {
+    WEIR_TRY(written.error().code() == Errc::kRecordTooLarge ? Status() : written);
+    std::ignore = note_failure(*table, written.error());
+    return true;
+  }
+  TablePosition& position = *table->position;
+  const Job job = paces_[table->topic].job;
+  if (job == Job::kLacking) {
+    std::erase_if(position.lacking,
+                  [this](const std::string& key) { return answered_.contains(key); });
+  } else if (job == Job::kPrune) {
+    position.prune_part = next_part_;
+  } else if (is_last_) {
+    end_copy(*table);
+  } else {
+    position.copy->cursor = chunk_.cursor();
+  }
+  // A few rows say nothing about the copy that fails in the turns between them.
+  if (job != Job::kLacking || (!position.copy && !position.prune_part)) {
+    ports_.problems.on_read_success(table->topic);
   }
   return true;
 }

@@ -1,160 +1,261 @@
 #include "apps/lib/import/postgres/table_set.h"
 
+#include "apps/lib/import/postgres/repair_plan.h"
+#include "apps/lib/import/postgres/table_sql.h"
+#include "apps/lib/import/postgres/topic_names.h"
+
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
-#include <functional>
-#include <set>
 #include <utility>
 
 namespace weir::importing {
 namespace {
 
-// Returns whether a copy begins or restarts.
-bool plan_copy(const PublishedTable& table, TablePosition& position) {
-  const TableDigest before = std::exchange(position.digest, TableDigest::of(table));
-  const bool has_lost_partition =
-      !std::ranges::all_of(std::exchange(position.unknown_partitions, {}),
-                           std::bind_front(&PublishedTable::has_partition, &table));
-  const std::string_view change =
-      has_lost_partition ? "a partition is gone" : before.silent_change(table);
-  if (before == TableDigest()) {
-    position.copies_from = 0;
-    position.cursor.clear();
-  } else if (!change.empty()) {
-    WEIR_WARN("table {} is copied again, because {}", json_string(table.text()), change);
-    position.copy_again();
-  } else if (table.partitions.size() > before.partitions.count) {
-    position.copies_from =
-        std::min(position.copies_from.value_or(SIZE_MAX), before.partitions.count + 1);
-    position.cursor.clear();
-  } else {
-    return false;
-  }
-  return true;
+using ProblemKind = SourceProblems::Kind;
+
+std::string new_topic_remedy(const std::string& topic) {
+  return fmt::format(
+      "delete topic {}, which the import then fills again, and reset its readers with `weir app "
+      "reset`",
+      topic);
+}
+
+KeyText key_text_of(const PublishedTable& table) {
+  return table.key.is_loose ? KeyText::kCanonical : KeyText::kVerbatim;
 }
 
 }  // namespace
 
-std::string TableSet::topic_of(const PublishedTable& table) const {
-  std::string topic = fmt::format("{}.{}", import_name_, table.text());
-  const auto is_illegal = [](char byte) {
-    return static_cast<unsigned char>(byte) > 127 ||
-           (std::isalnum(byte) == 0 && byte != '.' && byte != '-');
-  };
-  std::ranges::replace_if(topic, is_illegal, '_');
-  return topic;
-}
-
 // Readers that convert keys would take the tombstone of a key in another form for the new row's.
 Status TableSet::open_topic(const std::string& topic, const PublishedTable& table,
                             ImportWriter& out) {
-  WEIR_TRY_ASSIGN(const bool has_records,
-                  out.open_topic(topic, {{"cleanup.policy", "compact"},
-                                         {"min.compaction.lag.ms", "604800000"}}));
-  const auto known = position_.tables.find(topic);
-  if (has_records && known == position_.tables.end()) {
+  const TopicConfig config =
+      table.has_key()
+          ? TopicConfig{{"cleanup.policy", "compact"}, {"min.compaction.lag.ms", "604800000"}}
+          : TopicConfig{
+                {"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
+  WEIR_TRY_ASSIGN(const bool has_records, out.open_topic(topic, config));
+  const bool is_known = position_.tables.contains(topic);
+  if (has_records && !is_known) {
     return Error(Errc::kInvalidConfig,
                  fmt::format("topic {} has records that import {} did not write; delete it, or "
                              "choose another name for the import",
                              topic, import_name_));
   }
-  if (has_records && known->second.key_types != table.key_types) {
-    return Error(
-        Errc::kInvalidConfig,
-        fmt::format("the primary key of table {} has changed from ({}) to ({}); undo that, "
-                    "or delete topic {} and start the import once with "
-                    "--resync",
-                    json_string(table.text()), known->second.key_types, table.key_types, topic));
-  }
   TablePosition& position = position_.tables[topic];
-  if (std::exchange(position.key_types, table.key_types) != table.key_types) {
-    position.digest = {};
-  }
-  if (position.digest == TableDigest()) {
-    position.sweep = has_records ? std::optional(TableSweep()) : std::nullopt;
-    if (!table.generated.empty()) {
-      WEIR_WARN("PostgreSQL does not replicate generated columns, so topic {} lacks {}", topic,
-                json_string(table.generated));
+  TopicForm& form = position.form;
+  if (form.key_types != table.key.types) {
+    if (has_records || (is_known && form.key_types.empty() == table.has_key())) {
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format("the primary key of table {} has changed from ({}) to ({}); undo that, or {}",
+                      table.text(), form.key_types, table.key.types, new_topic_remedy(topic)));
     }
+    position = {.form = {.table = {}, .key_types = table.key.types}};
+  }
+  form.table = table.sql();
+  form.key_text = has_records ? form.key_text : key_text_of(table);
+  if (table.has_key() ? !position.digest.is_empty() : position.digest.is_of(table)) {
+    return {};
+  }
+  form.has_inserts = form.has_inserts && has_records;
+  position = {.form = form, .has_gap = form.has_inserts};
+  position.copy = position.has_gap ? std::nullopt : std::optional(TableCopy());
+  position.sweep = has_records && table.has_key() ? std::optional(TableSweep()) : std::nullopt;
+  return {};
+}
+
+Status TableSet::admit(const std::string& topic, const PublishedTable& table, ImportWriter& out) {
+  if (!table.needs.empty()) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("table {} is not imported until an administrator runs: {}",
+                             table.text(), fmt::join(table.needs, " ")));
+  }
+  // Where deleting the topic is a remedy, it is no loss.
+  if (const auto known = position_.tables.find(topic); known != position_.tables.end()) {
+    const TablePosition& position = known->second;
+    const bool may_be_deleted = position.digest.is_empty() || position.has_gap ||
+                                position.form.key_types != table.key.types ||
+                                position.form.key_text != key_text_of(table);
+    WEIR_TRY_ASSIGN(const bool is_deleted, may_be_deleted ? out.forget_if_deleted(topic) : false);
+    if (is_deleted) {
+      position_.tables.erase(known);
+      problems_.keep_only(ProblemKind::kRefused, topic);
+    }
+  }
+  const ImportedTable* const earlier = find(table.oid);
+  if (earlier == nullptr || earlier->catalog != table || earlier->topic != topic) {
+    WEIR_TRY(open_topic(topic, table, out));
+  }
+  const bool is_news = earlier != nullptr ? earlier->catalog.omitted != table.omitted
+                                          : position_.tables.at(topic).digest.columns.count !=
+                                                table.facts.columns.size();
+  if (is_news && !table.omitted.empty()) {
+    WEIR_WARN("topic {} lacks the columns {}, which are generated or not granted to the role",
+              topic, json_string(table.omitted));
+  }
+  problems_.clear(ProblemKind::kRefused, topic);
+  problems_.clear(ProblemKind::kGone, topic);
+  return {};
+}
+
+void TableSet::note_gap(const ImportedTable& table) {
+  table.position->has_gap = true;
+  problems_.set(ProblemKind::kGap, table.topic,
+                fmt::format("inserts into table {} may be missing, and a new copy would repeat the "
+                            "others because it has no key; {}",
+                            table.catalog.text(), new_topic_remedy(table.topic)));
+}
+
+// An insert stays as it was made, whatever happens to its row.
+void TableSet::plan_inserts(const ImportedTable& table) {
+  TablePosition& position = *table.position;
+  if (position.copied && position_.lsn >= position.copied->end) {
+    position.copied.reset();
+  }
+  if (position.has_gap) {
+    note_gap(table);
+    return;
+  }
+  const auto before = earlier_partitions(position.digest, table.catalog);
+  const auto is_newly_attached = [&](const TablePartition& now) {
+    const auto earlier = std::ranges::lower_bound(*before, now.oid, {}, &TablePartition::oid);
+    return table.catalog.attached.contains(now.oid) &&
+           (earlier == before->end() || earlier->oid != now.oid || earlier->version != now.version);
+  };
+  if (!position.copy && before &&
+      std::ranges::any_of(table.catalog.partitions, is_newly_attached)) {
+    WEIR_WARN(
+        "table {} has no key, so topic {} lacks any rows that a partition had when it was "
+        "attached; to import them, add a primary key",
+        table.catalog.text(), table.topic);
+  }
+}
+
+// Returns whether a copy begins or restarts.
+bool TableSet::plan(const ImportedTable& table) {
+  TablePosition& position = *table.position;
+  bool has_new_copy = position.digest.is_empty();
+  if (!table.catalog.has_key()) {
+    plan_inserts(table);
+  } else if (!has_new_copy) {
+    has_new_copy = plan_repair(table.catalog, position, [&](std::uint32_t oid) {
+      return TableSql(sql_, table.catalog).keeps_rows_from(position_.horizon, oid);
+    });
+  }
+  position.digest = TableDigest::of(table.catalog);
+  position.unknown_marks.clear();
+  position.unknown_partitions.clear();
+  if (position.form.key_text != key_text_of(table.catalog)) {
+    problems_.set(ProblemKind::kLooseKey, table.topic,
+                  fmt::format("Weir 0.5 began the topic of table {}, so its readers can lose a row "
+                              "whose key changes only its text, as from 1 to 1.00; {}",
+                              table.catalog.text(), new_topic_remedy(table.topic)));
+  }
+  return has_new_copy;
+}
+
+// Its events are skipped from now on, so it needs a new copy when it returns.
+void TableSet::exclude(const std::string& topic, ProblemKind kind, const Error& error) {
+  if (const auto known = position_.tables.find(topic); known != position_.tables.end()) {
+    known->second = {.form = known->second.form};
+  }
+  problems_.keep_only(kind, topic);
+  problems_.set(kind, topic, error);
+}
+
+Status TableSet::exclude_gone(const std::set<std::string>& published, ImportWriter& out) {
+  for (auto next = position_.tables.begin(); next != position_.tables.end();) {
+    const std::string topic = (next++)->first;
+    if (published.contains(topic)) {
+      continue;
+    }
+    WEIR_TRY_ASSIGN(const bool is_deleted, out.forget_if_deleted(topic));
+    if (is_deleted) {
+      position_.tables.erase(topic);
+      problems_.keep_only(ProblemKind::kGone, topic);
+      problems_.clear(ProblemKind::kGone, topic);
+      continue;
+    }
+    exclude(topic, ProblemKind::kGone,
+            Error(Errc::kNotFound,
+                  fmt::format("the table of topic {0} has left the publication, so the topic keeps "
+                              "its last rows. If it was recreated, add it with ALTER PUBLICATION, "
+                              "with any column list and row filter that it had. If it was retired "
+                              "or renamed, run `weir topic delete {0}`",
+                              topic)));
   }
   return {};
 }
 
-Result<TableSet::Update> TableSet::update(std::vector<PublishedTable> published,
-                                          ImportWriter& out) {
+Result<TableSet::Update> TableSet::update(ImportWriter& out) {
+  const MonotonicTime began_at = system_clock().monotonic();
+  const std::string before = position_.encode();
+  WEIR_TRY_ASSIGN(const SourceSnapshot snapshot, SourceSnapshot::of(sql_));
+  WEIR_TRY_ASSIGN(std::vector<PublishedTable> published, catalog_.tables());
+  const std::vector<std::string> topics = topics_of_tables(import_name_, published, position_);
   Update update;
   std::map<std::uint32_t, ImportedTable> tables;
-  std::set<std::string> topics;
-  for (PublishedTable& table : published) {
-    const std::string topic = topic_of(table);
-    if (!topics.insert(topic).second) {
-      return Error(Errc::kInvalidConfig,
-                   fmt::format("table {} and another one would both be written to topic {}; rename "
-                               "one, or give it a publication and an import of its own",
-                               json_string(table.text()), topic));
+  for (std::size_t i = 0; i < published.size(); ++i) {
+    const Status admitted = admit(topics[i], published[i], out);
+    if (admitted.ok()) {
+      ImportedTable& table = tables[published[i].oid];
+      table = {topics[i], published[i], &position_.tables.at(topics[i])};
+      update.has_new_copy |= plan(table);
+      continue;
     }
-    const ImportedTable* const earlier = find(table.oid);
-    if (earlier == nullptr || earlier->topic != topic ||
-        earlier->catalog.key_types != table.key_types) {
-      WEIR_TRY(open_topic(topic, table, out));
+    const Errc code = admitted.error().code();
+    if (position_.lsn == 0 || (code != Errc::kInvalidConfig && code != Errc::kInvalidTopic)) {
+      return admitted.error();
     }
-    TablePosition& position = position_.tables[topic];
-    update.has_changed |=
-        position.digest != TableDigest::of(table) || !position.unknown_partitions.empty();
-    update.has_new_copy |= plan_copy(table, position);
-    const std::uint32_t oid = table.oid;
-    tables[oid] = {topic, std::move(table), &position};
-  }
-  for (auto& [topic, position] : position_.tables) {
-    if (!topics.contains(topic) && std::exchange(position.digest, {}) != TableDigest()) {
-      WEIR_WARN("the table of topic {} has left the publication; the topic keeps its last rows",
-                topic);
-      update.has_changed = true;
-    }
+    exclude(topics[i], ProblemKind::kRefused, admitted.error());
   }
   tables_ = std::move(tables);
+  WEIR_TRY(exclude_gone({topics.begin(), topics.end()}, out));
+  problems_.expire(ProblemKind::kRefused, began_at);
+  update.has_new_catalog = published != published_;
+  update.has_changed = update.has_new_catalog || position_.encode() != before;
+  published_ = std::move(published);
+  position_.horizon = snapshot.oldest;
   return update;
 }
 
+Result<bool> TableSet::is_current() {
+  WEIR_TRY_ASSIGN(const std::vector<PublishedTable> published, catalog_.tables());
+  return published == published_;
+}
+
 bool TableSet::has_work() const {
-  return std::ranges::any_of(tables_, [](const auto& table) {
+  return std::ranges::any_of(tables_, [this](const auto& table) {
     const TablePosition& position = *table.second.position;
-    return position.copies_from || position.sweep || !position.unknown_partitions.empty();
+    return (position.needs_reading() || position.sweep || position.has_doubts() ||
+            (position.copied && position_.lsn < position.copied->end)) &&
+           !problems_.is_unreadable(table.second.topic);
   });
 }
 
-bool TableSet::is_current(const std::vector<PublishedTable>& published) const {
-  return published.size() == tables_.size() &&
-         std::ranges::all_of(published, [this](const PublishedTable& table) {
-           const ImportedTable* const known = find(table.oid);
-           return known != nullptr && known->catalog == table;
-         });
+bool TableSet::has_doubts() const {
+  return std::ranges::any_of(tables_,
+                             [](const auto& table) { return table.second.position->has_doubts(); });
 }
 
-std::vector<std::string> TableSet::stalled_topics() const {
-  std::vector<std::string> topics;
-  for (const auto& [topic, position] : position_.tables) {
-    if (position.digest == TableDigest()) {
-      topics.push_back(topic);
-    }
-  }
-  return topics;
-}
-
-const ImportedTable* TableSet::next_to_copy() const {
-  const auto found = std::ranges::find_if(
-      tables_, [](const auto& table) { return table.second.position->copies_from.has_value(); });
+const ImportedTable* TableSet::next_to_read(std::uint32_t previous, MonotonicTime now) const {
+  const auto is_due = [&](const auto& table) {
+    return table.second.position->needs_reading() && problems_.may_read(table.second.topic, now);
+  };
+  auto found = std::find_if(tables_.upper_bound(previous), tables_.end(), is_due);
+  found = found == tables_.end() ? std::ranges::find_if(tables_, is_due) : found;
   return found == tables_.end() ? nullptr : &found->second;
 }
 
 const ImportedTable* TableSet::next_to_sweep() const {
   const auto found = std::ranges::find_if(tables_, [](const auto& table) {
-    return table.second.position->sweep && table.second.position->copies_from != 0;
+    return table.second.position->sweep && !table.second.position->copies_all();
   });
   return found == tables_.end() ? nullptr : &found->second;
 }

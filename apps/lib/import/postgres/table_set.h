@@ -1,10 +1,12 @@
 #pragma once
 
+#include "apps/lib/import/postgres/problems.h"
 #include "apps/lib/import/postgres/source_position.h"
 
 #include <weir/import/source.h>
 
 #include <map>
+#include <set>
 #include <string>
 
 namespace weir::importing {
@@ -17,41 +19,59 @@ struct ImportedTable {
 };
 
 // The tables of one attempt. It compares the catalog with the position, because DDL changes rows
-// without an event.
+// without an event. A table that cannot be imported is left out, and becomes a problem.
 //
-// Threading: confined to the import's thread. It borrows the position.
+// Threading: confined to the import's thread. It borrows its arguments.
 class TableSet {
  public:
-  TableSet(std::string import_name, SourcePosition& position)
-      : import_name_(std::move(import_name)), position_(position) {}
+  TableSet(std::string import_name, Connection& sql, Catalog& catalog, SourcePosition& position,
+           SourceProblems& problems)
+      : import_name_(std::move(import_name)),
+        sql_(sql),
+        catalog_(catalog),
+        position_(position),
+        problems_(problems) {}
 
   struct Update {
     bool has_changed = false;  // the position
+    bool has_new_catalog = false;
     bool has_new_copy = false;
   };
   // Opens the topics, and plans the copies. It invalidates what find() has returned.
-  // Errors: kInvalidConfig if a table cannot be written to its topic; those of the writer.
-  Result<Update> update(std::vector<PublishedTable> published, ImportWriter& out);
+  // Errors: kInvalidConfig if a table is refused before the slot exists; those of the writer.
+  Result<Update> update(ImportWriter& out);
+  // Whether the catalog is as at the last update().
+  Result<bool> is_current();
+  // Reports that a topic without keys may lack inserts.
+  void note_gap(const ImportedTable& table);
 
-  // Null if the table is not published, or not known yet.
+  // Null if the table is not imported, or not known yet.
   const ImportedTable* find(std::uint32_t oid) const {
     const auto found = tables_.find(oid);
     return found == tables_.end() ? nullptr : &found->second;
   }
-  // Whether the stream alone does not make the topics equal the tables.
+  // Whether the stream alone does not make the topics equal the tables. Unreadable ones do not count.
   bool has_work() const;
-  // Whether update() would change nothing.
-  bool is_current(const std::vector<PublishedTable>& published) const;
-  std::vector<std::string> stalled_topics() const;
-  const ImportedTable* next_to_copy() const;
+  // Whether the stream has had something that the catalog must confirm.
+  bool has_doubts() const;
+  // The tables take turns: it is the first after `previous`.
+  const ImportedTable* next_to_read(std::uint32_t previous, MonotonicTime now) const;
   const ImportedTable* next_to_sweep() const;
 
  private:
-  std::string topic_of(const PublishedTable& table) const;
+  Status admit(const std::string& topic, const PublishedTable& table, ImportWriter& out);
   Status open_topic(const std::string& topic, const PublishedTable& table, ImportWriter& out);
+  bool plan(const ImportedTable& table);
+  void plan_inserts(const ImportedTable& table);
+  void exclude(const std::string& topic, SourceProblems::Kind kind, const Error& error);
+  Status exclude_gone(const std::set<std::string>& published, ImportWriter& out);
 
   const std::string import_name_;
+  Connection& sql_;
+  Catalog& catalog_;
   SourcePosition& position_;
+  SourceProblems& problems_;
+  std::vector<PublishedTable> published_;
   std::map<std::uint32_t, ImportedTable> tables_;
 };
 

@@ -87,8 +87,20 @@ void append_base64_of_hex(std::string_view text, std::string& out) {
   out.append(1, '"').append(internal::to_base64(bytes)).append(1, '"');
 }
 
-void append_scalar(ValueKind kind, std::string_view text, std::string& out) {
-  switch (kind) {
+// Every locale writes all digits, and a minus sign or parentheses.
+void append_money(std::string_view text, std::size_t scale, std::string& out) {
+  out += text.find_first_of("-(") == std::string_view::npos ? "\"" : "\"-";
+  const std::size_t start = out.size();
+  std::ranges::copy_if(text, std::back_inserter(out),
+                       [](char byte) { return byte >= '0' && byte <= '9'; });
+  if (scale > 0 && out.size() - start > scale) {
+    out.insert(out.size() - scale, 1, '.');
+  }
+  out += '"';
+}
+
+void append_scalar(ValueType type, std::string_view text, std::string& out) {
+  switch (type.kind) {
     case ValueKind::kBoolean:
       out += text == "t" ? "true" : "false";
       return;
@@ -102,10 +114,7 @@ void append_scalar(ValueKind kind, std::string_view text, std::string& out) {
       out += text;
       return;
     case ValueKind::kMoney:
-      out += '"';
-      std::ranges::copy_if(text, std::back_inserter(out),
-                           [](char byte) { return byte != '$' && byte != ','; });
-      out += '"';
+      append_money(text, type.money_scale, out);
       return;
     case ValueKind::kBytes:
       append_base64_of_hex(text, out);
@@ -136,7 +145,8 @@ std::string take_array_element(std::string_view& text) {
 
 // False if JSON cannot tell the array from another: it has its own bounds, or its dimensions or
 // NULLs look like elements.
-bool append_array_json(ValueKind kind, std::string_view text, std::string& out) {
+bool append_array_json(ValueType type, std::string_view text, std::string& out) {
+  const ValueKind kind = type.kind;
   const bool has_nested_elements = kind == ValueKind::kJson || kind == ValueKind::kBytes;
   if (text.starts_with('[') || (has_nested_elements && text.starts_with("{{"))) {
     return false;
@@ -155,7 +165,7 @@ bool append_array_json(ValueKind kind, std::string_view text, std::string& out) 
     } else if (kind == ValueKind::kJson && internal::trimmed(element, " \t\r\n") == "null") {
       return false;
     } else {
-      append_scalar(kind, element, out);
+      append_scalar(type, element, out);
     }
   }
   return true;
@@ -177,10 +187,18 @@ std::string ValueType::schema() const {
   return is_array ? fmt::format(R"("type":"array","items":{{{}}})", scalar) : scalar;
 }
 
+std::string_view ValueType::canonical(std::string_view text) const {
+  if (kind == Kind::kDecimal && !is_array && text.find('.') != std::string_view::npos) {
+    text = text.substr(0, text.find_last_not_of('0') + 1);
+    text.remove_suffix(text.ends_with('.') ? 1 : 0);
+  }
+  return (kind == Kind::kFloat || kind == Kind::kDouble) && text == "-0" ? "0" : text;
+}
+
 void ValueType::append_json(std::string_view text, std::string& out) const {
   if (!is_array) [[likely]] {
-    append_scalar(kind, text, out);
-  } else if (const std::size_t start = out.size(); !append_array_json(kind, text, out)) {
+    append_scalar(*this, text, out);
+  } else if (const std::size_t start = out.size(); !append_array_json(*this, text, out)) {
     out.resize(start);
     append_json_string(text, out);
   }

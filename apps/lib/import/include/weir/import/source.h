@@ -3,6 +3,7 @@
 #include <weir/runtime/backend.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -38,6 +39,22 @@ class ImportWriter {
   virtual Result<std::optional<std::uint32_t>> sweep(const std::string& topic,
                                                      std::span<const Offset> ends,
                                                      std::uint32_t part, Timestamp time) = 0;
+
+  /// A result of `live_keys()`.
+  struct Keys {
+    std::vector<std::string> keys;           ///< In no particular order.
+    std::optional<std::uint32_t> next_part;  ///< `std::nullopt` after the last part.
+  };
+  /// Returns the keys whose last record is a value, in parts like `sweep()`. It reads the whole
+  /// topic, and calls `on_progress` regularly.
+  ///
+  /// Requires: Nothing was written since the last position.
+  virtual Result<Keys> live_keys(const std::string& /*topic*/, std::uint32_t /*part*/,
+                                 const std::function<void()>& /*on_progress*/) {
+    return Error(Errc::kUnsupported, "this writer cannot read its topics");
+  }
+  /// Returns whether the topic does not exist. `open_topic()` then accepts that it was deleted.
+  virtual Result<bool> forget_if_deleted(const std::string& /*topic*/) { return false; }
 };
 
 /// A system that can be read again from a position.
@@ -78,6 +95,12 @@ class ImportSource {
   /// Returns the topics that do not follow the source while the others do. `is_consistent()` and
   /// `is_caught_up()` ignore them.
   virtual std::vector<std::string> stalled_topics() const { return {}; }
+  /// Returns what needs attention although the import continues, the worst first. Each text has a
+  /// remedy. They become a finding.
+  virtual std::vector<std::string> problems() const { return {}; }
+  /// Returns an error if a part of the source could not be read. An import that does not follow ends
+  /// with it, after it has caught up with the other parts.
+  virtual Status check_complete() const { return {}; }
   /// Called instead of `read()`, several times a second, while the import waits for the pipeline.
   virtual Status keep_alive() { return {}; }
   /// Tells that the position is durable, so that the data before it may be discarded.

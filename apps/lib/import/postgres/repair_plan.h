@@ -1,0 +1,25 @@
+#pragma once
+
+#include "apps/lib/import/postgres/source_position.h"
+
+#include <functional>
+
+namespace weir::importing {
+
+// Whether the table or partition with this oid still has its rows, although its file is new.
+using KeepsRows = std::function<bool(std::uint32_t)>;
+
+// Compares a table with its digest and with what the stream had, and plans the least reading after
+// which its topic equals it (ADR 0066). Returns whether any begins or restarts.
+//
+// Requires: the table has a key, and the digest is not empty.
+bool plan_repair(const PublishedTable& table, TablePosition& position, const KeepsRows& keeps_rows);
+
+// Plans a copy of the whole table, and logs its cause unless one was about to begin.
+void plan_new_copy(const PublishedTable& table, TablePosition& position, std::string_view cause);
+
+// The partitions at the last comparison; nullopt if the digest does not tell.
+std::optional<std::span<const TablePartition>> earlier_partitions(const TableDigest& before,
+                                                                  const PublishedTable& table);
+
+}  // namespace weir::importing
