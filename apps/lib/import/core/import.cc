@@ -165,7 +165,7 @@ class ImportRun {
       }
       report_progress();
     }
-    return {};
+    return progress_.is_complete ? source_.check_complete() : Status();
   }
 
   // A resynchronization that the source refuses leaves the earlier position usable.
