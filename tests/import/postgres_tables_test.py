@@ -93,7 +93,7 @@ class Inserts(ImportCase):
         self.add_table("visits", "n int")
         self.sql("INSERT INTO visits VALUES (1), (1)")
         self.run_import()
-        self.sql("ALTER TABLE visits ADD page text; INSERT INTO visits VALUES (1); VACUUM FULL visits")
+        self.sql("INSERT INTO visits VALUES (1); VACUUM FULL visits")
         self.assertEqual(self.run_import(), "")
         self.assertEqual([op for _, op, _ in self.events("visits")], ["r", "r", "c"])
         self.sql("UPDATE visits SET n = 2")
@@ -107,6 +107,24 @@ class Inserts(ImportCase):
             self.weir("topic", "delete", "shop.public.visits")
             self.run_import()
             self.assert_has_inserts("visits", "n")
+
+    def test_rows_that_came_or_changed_without_an_insert_are_reported(self):
+        self.sql("CREATE TABLE v (n int) PARTITION BY LIST (n); CREATE TABLE v1 PARTITION OF v FOR VALUES IN (1);"
+                 "INSERT INTO v VALUES (1); ALTER PUBLICATION weir ADD TABLE v")
+        self.run_import()
+        for change, is_reported in (
+                (("CREATE TABLE v2 (n int); ALTER TABLE v ATTACH PARTITION v2 FOR VALUES IN (2);"
+                  "INSERT INTO v VALUES (2); ALTER TABLE v ADD page text"), False),
+                (("BEGIN; CREATE TABLE v3 (LIKE v); INSERT INTO v3 VALUES (3);"
+                  "ALTER TABLE v ATTACH PARTITION v3 FOR VALUES IN (3); COMMIT"), True),
+                ("ALTER TABLE v1 SET UNLOGGED; INSERT INTO v VALUES (1); ALTER TABLE v1 SET LOGGED", True),
+                ("ALTER TABLE v ADD level int DEFAULT 1", True)):
+            self.sql(change)
+            self.assertEqual("delete topic shop.public.v" in self.run_import(), is_reported, change)
+            if is_reported:
+                self.weir("topic", "delete", "shop.public.v")
+                self.run_import()
+            self.assert_has_inserts("v", "n")
 
     def test_a_running_import_replaces_the_topic_of_a_table_that_gets_a_key(self):
         self.add_table("u", "id int")

@@ -20,8 +20,17 @@ constexpr std::size_t kLackingBytesMax = 128U << 10U;
 constexpr std::uint32_t kMarkOfNoCatalog = 0;
 
 void check_mark(const ImportedTable& table, std::uint32_t mark) {
-  if (!table.catalog.marks.contains(mark) && table.catalog.has_key()) {
+  if (!table.catalog.marks.contains(mark)) {
     table.position->unknown_marks.insert(mark);
+  }
+}
+
+void check_labels(const ImportedTable& table, const std::vector<SourceColumn>& columns,
+                  const RowEncoder& encoder, const SourceRow& row) {
+  for (const std::size_t column : encoder.enum_columns()) {
+    if (row[column]) {
+      check_mark(table, label_mark(columns[column].type, *row[column]));
+    }
   }
 }
 
@@ -147,11 +156,7 @@ Status ChangeWriter::write_row(const ImportedTable& table, const Relation& relat
   if (key_.empty()) {
     return {};
   }
-  for (const std::size_t column : relation.encoder->enum_columns()) {
-    if (change.row[column]) {
-      check_mark(table, label_mark(relation.columns[column].type, *change.row[column]));
-    }
-  }
+  check_labels(table, relation.columns, *relation.encoder, change.row);
   if (encode_value(is_update ? 'u' : 'c', change, *relation.encoder)) {
     copier_.on_change(change.table, key_);
     Status written = out.write(table.topic, {ByteView(key_), ByteView(value_), time, {}});
@@ -168,39 +173,30 @@ bool ChangeWriter::is_in_copy(const TablePosition& position) const {
                            position.copied->snapshot.sees(xid_));
 }
 
-Result<bool> ChangeWriter::write_insert(const ImportedTable& table, const RowEncoder& encoder,
-                                        const StreamMessage& change, Timestamp time,
-                                        ImportWriter& out) {
-  if (is_in_copy(*table.position)) {
-    return false;
-  }
+Status ChangeWriter::write_insert(const ImportedTable& table, const Relation& relation,
+                                  const StreamMessage& change, Timestamp time, ImportWriter& out) {
   if (change.kind != ChangeKind::kInsert) {
-    problems_.set(SourceProblems::Kind::kIgnoredChange, table.topic,
-                  fmt::format("rows of table {} were updated or deleted, but topic {} has only its "
-                              "inserts; add a primary key",
-                              table.catalog.text(), table.topic));
-    return false;
+    tables_.note_other_change(table);
+    return {};
   }
-  if (encode_value('c', change, encoder)) {
-    WEIR_TRY(out.write(table.topic, {{}, ByteView(value_), time, {}}));
-  } else {
+  if (!encode_value('c', change, *relation.encoder)) {
     tables_.note_gap(table);
+    return {};
   }
-  return true;
+  check_labels(table, relation.columns, *relation.encoder, change.row);
+  return out.write(table.topic, {{}, ByteView(value_), time, {}});
 }
 
 Result<bool> ChangeWriter::write(const StreamMessage& change, Timestamp time, ImportWriter& out) {
   last_described_ = 0;
   const ImportedTable* const table = tables_.find(change.table);
-  if (table == nullptr) {
+  if (table == nullptr || (!table->catalog.has_key() && is_in_copy(*table->position))) {
     return false;
   }
   Relation& relation = relations_[change.table];
   WEIR_TRY(relation.encoder ? Status() : make_encoder(*table, relation));
-  if (!table->catalog.has_key()) {
-    return write_insert(*table, *relation.encoder, change, time, out);
-  }
-  WEIR_TRY(write_row(*table, relation, change, time, out));
+  WEIR_TRY(table->catalog.has_key() ? write_row(*table, relation, change, time, out)
+                                    : write_insert(*table, relation, change, time, out));
   return true;
 }
 

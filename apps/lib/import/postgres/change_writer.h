@@ -43,8 +43,8 @@ class ChangeWriter {
   bool encode_value(char operation, const StreamMessage& change, const RowEncoder& encoder);
   Status write_row(const ImportedTable& table, const Relation& relation,
                    const StreamMessage& change, Timestamp time, ImportWriter& out);
-  Result<bool> write_insert(const ImportedTable& table, const RowEncoder& encoder,
-                            const StreamMessage& change, Timestamp time, ImportWriter& out);
+  Status write_insert(const ImportedTable& table, const Relation& relation,
+                      const StreamMessage& change, Timestamp time, ImportWriter& out);
   bool is_in_copy(const TablePosition& position) const;
   void read_later(const ImportedTable& table, const RowEncoder& encoder,
                   const StreamMessage& change);

@@ -78,8 +78,7 @@ PartitionChanges compare_partitions(std::span<const TablePartition> before,
   return changes;
 }
 
-}  // namespace
-
+// The partitions at the last comparison; nullopt if the digest does not tell.
 std::optional<std::span<const TablePartition>> earlier_partitions(const TableDigest& before,
                                                                   const PublishedTable& table) {
   if (before.details && before.details->partitions.size() == before.partitions.count) {
@@ -90,6 +89,8 @@ std::optional<std::span<const TablePartition>> earlier_partitions(const TableDig
   return partitions_digest(first) == before.partitions ? std::optional(first) : std::nullopt;
 }
 
+}  // namespace
+
 void plan_new_copy(const PublishedTable& table, TablePosition& position, std::string_view cause) {
   if (!position.is_before_copy()) {
     WEIR_WARN("table {} is copied again, because {}", table.text(), cause);
@@ -97,19 +98,26 @@ void plan_new_copy(const PublishedTable& table, TablePosition& position, std::st
   position.copy_again();
 }
 
+bool keeps_inserts(const PublishedTable& table, const TablePosition& position,
+                   const KeepsRows& keeps_rows, const KeepsRows& has_only_inserts) {
+  const auto is_intact = [&](std::uint32_t oid) {
+    return keeps_rows(oid) || has_only_inserts(oid);
+  };
+  const auto before = earlier_partitions(position.digest, table);
+  return before && silent_change(position, table, is_intact).empty() &&
+         std::ranges::all_of(compare_partitions(*before, table, keeps_rows).to_copy,
+                             has_only_inserts);
+}
+
 bool plan_repair(const PublishedTable& table, TablePosition& position,
                  const KeepsRows& keeps_rows) {
-  // VACUUM FULL stores the default of a new column in the rows, and leaves no trace of that.
-  const KeepsRows keeps_values = [&](std::uint32_t oid) {
-    return position.digest.columns.count == table.facts.columns.size() && keeps_rows(oid);
-  };
-  const std::string_view cause = silent_change(position, table, keeps_values);
+  const std::string_view cause = silent_change(position, table, keeps_rows);
   const auto before = earlier_partitions(position.digest, table);
   if (!cause.empty() || !before) {
     plan_new_copy(table, position, cause.empty() ? "its partitions have changed" : cause);
     return true;
   }
-  PartitionChanges changes = compare_partitions(*before, table, keeps_values);
+  PartitionChanges changes = compare_partitions(*before, table, keeps_rows);
   const auto is_gone = [&table](std::uint32_t oid) { return !table.has_partition(oid); };
   changes.has_lost_rows |= std::ranges::any_of(position.unknown_partitions, is_gone);
   if (changes.has_lost_rows && table.key.record.empty()) {

@@ -18,8 +18,10 @@ bool plan_repair(const PublishedTable& table, TablePosition& position, const Kee
 // Plans a copy of the whole table, and logs its cause unless one was about to begin.
 void plan_new_copy(const PublishedTable& table, TablePosition& position, std::string_view cause);
 
-// The partitions at the last comparison; nullopt if the digest does not tell.
-std::optional<std::span<const TablePartition>> earlier_partitions(const TableDigest& before,
-                                                                  const PublishedTable& table);
+// The same comparison for a table without a key, which cannot be repaired: whether each of its rows
+// is still an insert that the topic has or will get. `has_only_inserts` tells that of a table or partition
+// that is new or has a new file.
+bool keeps_inserts(const PublishedTable& table, const TablePosition& position,
+                   const KeepsRows& keeps_rows, const KeepsRows& has_only_inserts);
 
 }  // namespace weir::importing

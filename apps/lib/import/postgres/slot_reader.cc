@@ -18,7 +18,6 @@ constexpr Duration kCatalogCheckDelay = std::chrono::seconds(1);
 // The server sends each message by itself. A pause lets one system call receive many.
 constexpr Duration kReceivePause = std::chrono::milliseconds(1);
 constexpr Duration kLackingReported = std::chrono::minutes(1);
-constexpr Duration kIgnoredChangeReported = std::chrono::days(1);
 constexpr int kMessagesPerClockRead = 64;
 
 Timestamp commit_timestamp(std::int64_t time) {
@@ -124,7 +123,6 @@ Status SlotReader::check_catalog(ImportWriter& out, MonotonicTime now) {
   retained_bytes_ = slot ? slot->retained_bytes : 0;
   WEIR_TRY(check_standby());
   ports_.problems.expire(SourceProblems::Kind::kLacksValues, now - kLackingReported);
-  ports_.problems.expire(SourceProblems::Kind::kIgnoredChange, now - kIgnoredChangeReported);
   if (const Status ready = ports_.catalog.check_server(); !ready.ok()) {
     return as_outage(ready.error());
   }

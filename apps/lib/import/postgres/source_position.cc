@@ -56,6 +56,7 @@ json table_to_json(const TablePosition& table) {
   put_unless_default(out, "canonical", table.form.key_text == KeyText::kCanonical);
   put_unless_default(out, "hasInserts", table.form.has_inserts);
   put_unless_default(out, "hasGap", table.has_gap);
+  put_unless_default(out, "differs", table.differs);
   put_unless_default(out, "lacking", table.lacking);
   put_unless_default(out, "unknownMarks", table.unknown_marks);
   put_unless_default(out, "unknownPartitions", table.unknown_partitions);
@@ -111,6 +112,7 @@ TablePosition table_from_json(const json& in) {
     table.copied = {{copied.at(0).get<Xid>(), copied.at(1), copied.at(2)}, copied.at(3)};
   }
   table.has_gap = in.value("hasGap", false);
+  table.differs = in.value("differs", false);
   table.lacking = in.value("lacking", table.lacking);
   table.unknown_marks = in.value("unknownMarks", table.unknown_marks);
   table.unknown_partitions = in.value("unknownPartitions", table.unknown_partitions);

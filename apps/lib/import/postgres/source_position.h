@@ -112,6 +112,7 @@ struct TablePosition {
   std::set<std::uint32_t> unknown_partitions = {};
   std::optional<CopiedInserts> copied = {};  // until the stream has passed them
   bool has_gap = false;                      // without a key: the topic may lack inserts
+  bool differs = false;                      // without a key: rows have changed since their inserts
 };
 
 // docs/internals/log.md describes the stored form.

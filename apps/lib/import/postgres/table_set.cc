@@ -1,6 +1,5 @@
 #include "apps/lib/import/postgres/table_set.h"
 
-#include "apps/lib/import/postgres/repair_plan.h"
 #include "apps/lib/import/postgres/table_sql.h"
 #include "apps/lib/import/postgres/topic_names.h"
 
@@ -80,7 +79,7 @@ Status TableSet::admit(const std::string& topic, const PublishedTable& table, Im
   if (const auto known = position_.tables.find(topic); known != position_.tables.end()) {
     const TablePosition& position = known->second;
     const bool may_be_deleted = position.digest.is_empty() || position.has_gap ||
-                                position.form.key_types != table.key.types ||
+                                position.differs || position.form.key_types != table.key.types ||
                                 position.form.key_text != key_text_of(table);
     WEIR_TRY_ASSIGN(const bool is_deleted, may_be_deleted ? out.forget_if_deleted(topic) : false);
     if (is_deleted) {
@@ -112,8 +111,16 @@ void TableSet::note_gap(const ImportedTable& table) {
                             table.catalog.text(), new_topic_remedy(table.topic)));
 }
 
+void TableSet::note_other_change(const ImportedTable& table) {
+  table.position->differs = true;
+  problems_.set(ProblemKind::kIgnoredChange, table.topic,
+                fmt::format("an update, a deletion or DDL may have changed the rows of table {}, "
+                            "but without a primary key its topic has only its inserts; {}",
+                            table.catalog.text(), new_topic_remedy(table.topic)));
+}
+
 // An insert stays as it was made, whatever happens to its row.
-void TableSet::plan_inserts(const ImportedTable& table) {
+void TableSet::plan_inserts(const ImportedTable& table, const KeepsRows& keeps_rows) {
   TablePosition& position = *table.position;
   if (position.copied && position_.lsn >= position.copied->end) {
     position.copied.reset();
@@ -122,18 +129,12 @@ void TableSet::plan_inserts(const ImportedTable& table) {
     note_gap(table);
     return;
   }
-  const auto before = earlier_partitions(position.digest, table.catalog);
-  const auto is_newly_attached = [&](const TablePartition& now) {
-    const auto earlier = std::ranges::lower_bound(*before, now.oid, {}, &TablePartition::oid);
-    return table.catalog.attached.contains(now.oid) &&
-           (earlier == before->end() || earlier->oid != now.oid || earlier->version != now.version);
+  const auto has_only_inserts = [&](std::uint32_t oid) {
+    return !TableSql(sql_, table.catalog).may_have_rows_from_ddl(oid);
   };
-  if (!position.copy && before &&
-      std::ranges::any_of(table.catalog.partitions, is_newly_attached)) {
-    WEIR_WARN(
-        "table {} has no key, so topic {} lacks any rows that a partition had when it was "
-        "attached; to import them, add a primary key",
-        table.catalog.text(), table.topic);
+  if (position.differs ||
+      (!position.copy && !keeps_inserts(table.catalog, position, keeps_rows, has_only_inserts))) {
+    note_other_change(table);
   }
 }
 
@@ -141,12 +142,15 @@ void TableSet::plan_inserts(const ImportedTable& table) {
 bool TableSet::plan(const ImportedTable& table) {
   TablePosition& position = *table.position;
   bool has_new_copy = position.digest.is_empty();
+  // VACUUM FULL stores the default of a new column in the rows, and leaves no trace of that.
+  const KeepsRows keeps_rows = [&](std::uint32_t oid) {
+    return position.digest.columns.count == table.catalog.facts.columns.size() &&
+           TableSql(sql_, table.catalog).keeps_rows_from(position_.horizon, oid);
+  };
   if (!table.catalog.has_key()) {
-    plan_inserts(table);
+    plan_inserts(table, keeps_rows);
   } else if (!has_new_copy) {
-    has_new_copy = plan_repair(table.catalog, position, [&](std::uint32_t oid) {
-      return TableSql(sql_, table.catalog).keeps_rows_from(position_.horizon, oid);
-    });
+    has_new_copy = plan_repair(table.catalog, position, keeps_rows);
   }
   position.digest = TableDigest::of(table.catalog);
   position.unknown_marks.clear();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/lib/import/postgres/problems.h"
+#include "apps/lib/import/postgres/repair_plan.h"
 #include "apps/lib/import/postgres/source_position.h"
 
 #include <weir/import/source.h>
@@ -44,6 +45,8 @@ class TableSet {
   Result<bool> is_current();
   // Reports that a topic without keys may lack inserts.
   void note_gap(const ImportedTable& table);
+  // Reports that a table without a key has changed otherwise than by inserts.
+  void note_other_change(const ImportedTable& table);
 
   // Null if the table is not imported, or not known yet.
   const ImportedTable* find(std::uint32_t oid) const {
@@ -62,7 +65,7 @@ class TableSet {
   Status admit(const std::string& topic, const PublishedTable& table, ImportWriter& out);
   Status open_topic(const std::string& topic, const PublishedTable& table, ImportWriter& out);
   bool plan(const ImportedTable& table);
-  void plan_inserts(const ImportedTable& table);
+  void plan_inserts(const ImportedTable& table, const KeepsRows& keeps_rows);
   void exclude(const std::string& topic, SourceProblems::Kind kind, const Error& error);
   Status exclude_gone(const std::set<std::string>& published, ImportWriter& out);
 

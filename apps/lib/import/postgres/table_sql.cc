@@ -40,16 +40,30 @@ Result<std::string> TableSql::condition_of(const std::set<std::uint32_t>& partit
   return fmt::format("({})", row.text(0, 0));
 }
 
+Result<bool> TableSql::has_row(std::uint32_t oid, const std::string& age) {
+  WEIR_TRY_ASSIGN(const std::string condition, condition_of({oid}));
+  WEIR_TRY_ASSIGN(
+      const Rows found,
+      sql_.query(fmt::format(
+          "SELECT FROM (SELECT xmin FROM {} WHERE {} AND tableoid = {} LIMIT 100000) sample "
+          "WHERE age(xmin) {} LIMIT 1",
+          from(), condition, oid, age)));
+  return found.size() == 1;
+}
+
 bool TableSql::keeps_rows_from(Xid horizon, std::uint32_t oid) {
-  const Result<std::string> condition = condition_of({oid});
-  if (horizon == 0 || table_.is_restricted || !condition.ok()) {
-    return false;
-  }
-  const Result<Rows> found = sql_.query(fmt::format(
-      "SELECT FROM (SELECT xmin FROM {} WHERE {} AND tableoid = {} LIMIT 100000) sample "
-      "WHERE age(xmin) > age('{}'::xid) LIMIT 1",
-      from(), *condition, oid, horizon));
-  return found.ok() && found->size() == 1;
+  const Result<bool> found =
+      horizon != 0 ? has_row(oid, fmt::format("> age('{}'::xid)", horizon)) : false;
+  return found.ok() && *found;
+}
+
+bool TableSql::may_have_rows_from_ddl(std::uint32_t oid) {
+  const Result<bool> found = has_row(
+      oid,
+      fmt::format(">= (SELECT min(age(coalesce(h.xmin, c.xmin))) FROM pg_class c LEFT JOIN "
+                  "pg_inherits h ON inhrelid = c.oid AND relfilenode = c.oid WHERE c.oid = {})",
+                  oid));
+  return !found.ok() || *found;
 }
 
 // LOCK would need a privilege on the whole table. A query takes its snapshot before its lock, and

@@ -19,6 +19,8 @@ class TableSql {
   // CLUSTER keep the transaction ids of rows. TRUNCATE, ALTER TYPE and SET LOGGED leave none.
   // False if that cannot be found out.
   bool keeps_rows_from(Xid horizon, std::uint32_t oid);
+  // Whether it may have rows that came with a rewrite or with ATTACH PARTITION.
+  bool may_have_rows_from_ddl(std::uint32_t oid);
 
   // Begins a transaction that locks the table. Returns false if the catalog has changed.
   Result<bool> begin(Catalog& catalog);
@@ -33,6 +35,7 @@ class TableSql {
   std::string from() const;
   std::string key_list() const;
   Result<std::string> condition_of(const std::set<std::uint32_t>& partitions);
+  Result<bool> has_row(std::uint32_t oid, const std::string& age);
   Status copy_where(const std::string& rest);
 
   Connection& sql_;
