@@ -141,11 +141,13 @@ class Maintenance(MigrationCase):
         self.assert_writes("ALTER TABLE t SET UNLOGGED; DELETE FROM t WHERE id = 1; ALTER TABLE t SET LOGGED", 5, "t")
 
     def test_retention_by_time(self):
-        self.sql(r"""CREATE TABLE p (value text, at timestamptz, n serial, PRIMARY KEY (value, at)) PARTITION BY RANGE (at);
+        self.sql(r"""CREATE TABLE p (value text, at timestamptz, n serial, PRIMARY KEY (value, at))
+              PARTITION BY RANGE (at);
             CREATE TABLE p0 PARTITION OF p FOR VALUES FROM ('2020-01-01') TO ('2021-01-01');
             CREATE TABLE p1 PARTITION OF p FOR VALUES FROM ('2021-01-01') TO ('2022-01-01');
             CREATE TABLE rest PARTITION OF p DEFAULT; ALTER PUBLICATION weir ADD TABLE p;
-            INSERT INTO p SELECT E'é"''\\\n', make_timestamptz(y, 2, 3, 4, 5, 6.789) FROM generate_series(2020, 2024) y""")
+            INSERT INTO p SELECT E'é"''\\\n', make_timestamptz(y, 2, 3, 4, 5, 6.789)
+              FROM generate_series(2020, 2024) y""")
         self.run_import()
         for change, is_cheap in (
                 ("DROP TABLE p0", True), ("INSERT INTO p VALUES ('', '0044-03-15 BC'); DROP TABLE p1", False),

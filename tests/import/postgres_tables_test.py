@@ -23,7 +23,8 @@ class Keys(ImportCase):
         self.add_table("docs", "id int PRIMARY KEY, n int, body text", "DEFAULT")
         self.sql(f"INSERT INTO docs SELECT g, g, {LARGE} FROM generate_series(1, 9) g")
         self.assertEqual(self.assert_imports(table="docs"), "")
-        self.sql("UPDATE docs SET n = 0 WHERE id < 3; DELETE FROM docs WHERE id = 2; UPDATE docs SET id = 0 WHERE id = 3")
+        self.sql("UPDATE docs SET n = 0 WHERE id < 3; DELETE FROM docs WHERE id = 2;"
+                 "UPDATE docs SET id = 0 WHERE id = 3")
         self.sql(self.assert_imports(table="docs").split("run:")[1])
         self.assertEqual(len(self.events("docs")), 9 + 4)
         self.sql("UPDATE docs SET n = 1")
@@ -59,7 +60,8 @@ class Inserts(ImportCase):
     def assert_has_inserts(self, table, column):
         events = self.events(table)
         self.assertEqual({key for key, _, _ in events}, {None})
-        self.assertCountEqual([str(row[column]) for _, _, row in events], self.sql(f"SELECT {column} FROM {table}").split())
+        self.assertCountEqual([str(row[column]) for _, _, row in events],
+                              self.sql(f"SELECT {column} FROM {table}").split())
 
     def test_the_database_of_pgbench(self):
         pgbench = f"{self.server.programs}/pgbench"

@@ -118,8 +118,9 @@ class SchemaChanges(ImportCase):
 
     def test_a_running_import_follows_added_replaced_and_removed_tables(self):
         process = self.follow()
-        self.sql("CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1); ALTER TABLE u REPLICA IDENTITY NOTHING;"
-                 "ALTER PUBLICATION weir ADD TABLE u; INSERT INTO u VALUES (2)")
+        self.sql("CREATE TABLE u (id int PRIMARY KEY); ALTER TABLE u REPLICA IDENTITY NOTHING;"
+                 "INSERT INTO u VALUES (1); ALTER PUBLICATION weir ADD TABLE u;"
+                 "INSERT INTO u VALUES (2)")
         self.wait_while_running(process, lambda: "ALTER TABLE public.u REPLICA IDENTITY DEFAULT;" in self.findings())
         self.sql("DELETE FROM t WHERE id = 1")
         self.wait_for_rows(process)

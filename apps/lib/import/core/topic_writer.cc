@@ -166,8 +166,7 @@ Result<ImportWriter::Keys> TopicWriter::live_keys(const std::string& topic, std:
 Result<bool> TopicWriter::forget_if_deleted(const std::string& topic) {
   const Status found = log_.admin().describe_topic(topic).status();
   if (found.ok() || found.error().code() != Errc::kUnknownTopic) {
-    WEIR_TRY(found);
-    return false;
+    return found.ok() ? Result<bool>(false) : found.error();
   }
   // Only the sink of the next attempt can write to a new topic with this name.
   if (topics_.contains(topic)) {

@@ -103,6 +103,7 @@ Result<bool> TableSql::begin(Catalog& catalog) {
 
 Status TableSql::copy_where(const std::string& rest) {
   std::vector<std::string> names;
+  names.reserve(table_.columns.size());
   for (const SourceColumn& column : table_.columns) {
     names.push_back(column.is_hidden ? "NULL" : exporting::quote_identifier(column.name));
   }
