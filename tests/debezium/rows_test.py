@@ -39,6 +39,7 @@ class Rows(ImportCase):
         self.sql(statement)
         self.run_import()
         done = self.attempt("net_sales", "--until-end")
+        self.assertEqual(done.returncode, 1, done.stderr)
         finding = self.failed_rows()
         for part in ("shop.public.orders", *parts):
             self.assertIn(part, done.stderr)

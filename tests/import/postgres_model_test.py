@@ -161,7 +161,7 @@ class Revenue(ImportCase):
         self.record_states()
         self.sql(transaction("ALTER PUBLICATION weir DROP TABLE customers; UPDATE customers SET country = 'Chad';"
                              "UPDATE orders SET cents = 1"))
-        self.assert_fails(1, "customers", program="revenue", arguments=("--until-end",))
+        self.assert_fails(2, "customers", program="revenue", arguments=("--until-end",))
         self.sql("ALTER PUBLICATION weir ADD TABLE customers")
         self.run_program("revenue", "--until-end")
         self.assertEqual(self.states(), ["=(France,450)(Peru,300)", "=(Chad,3)"])

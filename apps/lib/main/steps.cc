@@ -244,7 +244,7 @@ Status Steps::check_stalls(const importing::ImportGate::Arrival& arrival) const 
   if (stalled == inputs_.end()) {
     return {};
   }
-  return Error(Errc::kUnavailable,
+  return Error(Errc::kInvalidConfig,
                fmt::format("input topic {} no longer follows its table", *stalled));
 }
 

@@ -83,7 +83,7 @@ Status create_table(Connection& connection, const TableName& name,
                     const std::vector<NewColumn>& columns);
 Status add_columns(Connection& connection, const TableName& name,
                    const std::vector<NewColumn>& columns);
-// Waits until no other export is creating a table, and keeps them out until the transaction ends.
+// Waits until no other export is creating this table, and keeps them out until the transaction ends.
 Status lock_table_creation(Connection& connection, const TableName& name);
 
 // The SQL type of a new column.

@@ -192,6 +192,7 @@ class ImportRun {
       report_progress();
     }
     if (progress_.is_complete) {
+      WEIR_TRY(source_.check_complete());
       gate_.close();
       arrive();
     }
