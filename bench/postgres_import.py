@@ -100,7 +100,8 @@ class Bench:
             self.server.sql(f"CREATE DATABASE {database}")
         psql = [f"{self.server.programs}/psql", "-XqAt"]
         preparation = (ROOT / "docs/guide/postgres.md").read_text().split("```sql")[1].split("```")[0]
-        measure(self.server, *psql, "shop", "-c", preparation)
+        measure(self.server, *psql, "shop", "-c", preparation, "-c",  # release 0.5 needs the rest
+                "ALTER TABLE orders REPLICA IDENTITY FULL; ALTER TABLE customers REPLICA IDENTITY FULL")
         command = [f"{self.options.programs}/revenue", "--data", f"{self.folder}/revenue", "--quiet"]
         measure(self.server, *command, "--until-end")
         with subprocess.Popen(command, env=self.server.environment) as program:
