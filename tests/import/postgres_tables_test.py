@@ -44,6 +44,21 @@ class Keys(ImportCase):
         self.sql("UPDATE u SET n = 0; UPDATE u SET id = 9 WHERE id = 1")
         self.assert_imports(table="u")
 
+    def test_an_identity_that_covers_the_key(self):
+        self.sql("ALTER TABLE t ALTER n SET NOT NULL; CREATE UNIQUE INDEX wide ON t (n, id);"
+                 "ALTER TABLE t REPLICA IDENTITY USING INDEX wide")
+        self.assert_imports()
+        self.sql("UPDATE t SET n = 0 WHERE id = 1; UPDATE t SET id = 9 WHERE id = 2; DELETE FROM t WHERE id = 3")
+        self.assertEqual(self.assert_imports(), "")
+
+    def test_a_key_that_returns_with_other_text_after_its_partition_was_truncated(self):
+        self.sql("CREATE TABLE k (span interval PRIMARY KEY) PARTITION BY LIST (span);"
+                 "CREATE TABLE k0 PARTITION OF k DEFAULT; INSERT INTO k VALUES ('1 day');"
+                 "ALTER PUBLICATION weir ADD TABLE k; ALTER DATABASE shop SET IntervalStyle = iso_8601")
+        self.assertIn("can have different text", self.assert_imports(table="k"))
+        self.sql("TRUNCATE k0; INSERT INTO k VALUES ('24 hours')")
+        self.assert_imports(table="k")
+
     def test_names_in_any_script_have_their_own_topics(self):
         names = ("注文", "顧客", '"a b"', "a_b", "商品")
         for number, name in enumerate(names):
@@ -128,6 +143,13 @@ class Inserts(ImportCase):
                 self.run_import()
             self.assert_has_inserts("v", "n")
 
+    def test_rows_of_a_subtransaction_before_an_attachment_are_reported(self):
+        self.sql("CREATE TABLE e (n int) PARTITION BY LIST (n); ALTER PUBLICATION weir ADD TABLE e")
+        self.run_import()
+        self.sql("BEGIN; CREATE TABLE e2 (LIKE e); SAVEPOINT s; INSERT INTO e2 VALUES (2); RELEASE s;"
+                 "ALTER TABLE e ATTACH PARTITION e2 FOR VALUES IN (2); COMMIT")
+        self.assertIn("has only its inserts", self.run_import())
+
     def test_a_running_import_replaces_the_topic_of_a_table_that_gets_a_key(self):
         self.add_table("u", "id int")
         process = self.follow()
@@ -168,6 +190,12 @@ class Secrets(ImportCase):
         self.assertEqual(self.sql("SELECT count(*) FROM pg_policy"), "1")
         self.assert_shows("id, n", "", "UPDATE t SET n = 0; ALTER TABLE t RENAME secret TO s", condition="id > 1")
         self.assertEqual(len(self.events()), 8)
+
+    def test_a_granted_column_takes_the_name_of_a_hidden_one(self):
+        self.sql("GRANT SELECT (id, n) ON t TO reader")
+        self.assert_shows("id, n", "")
+        self.assert_shows("id, s", "ALTER TABLE t RENAME secret TO s; UPDATE t SET n = 0;"
+                                   "ALTER TABLE t RENAME s TO secret; ALTER TABLE t RENAME n TO s")
 
     def test_column_grants_and_row_security(self):
         self.sql("GRANT SELECT (n) ON t TO reader; ALTER TABLE t ENABLE ROW LEVEL SECURITY;"

@@ -32,7 +32,11 @@ SELECT need FROM (SELECT) one LEFT JOIN pg_publication p ON p.pubname = $1, LATE
 constexpr const char* kTableNeeds = R"sql(
   SELECT need FROM (VALUES
     (NOT p.pubviaroot AND (c.relkind = 'p' OR c.relispartition),
-     format('ALTER PUBLICATION %I SET (publish_via_partition_root);', p.pubname)),
+     CASE WHEN EXISTS (SELECT FROM pg_publication_rel x JOIN pg_class l ON l.oid = prrelid WHERE prpubid = p.oid
+                       AND l.relispartition AND coalesce(to_jsonb(x) ->> 'prattrs', to_jsonb(x) ->> 'prqual') IS NOT NULL)
+     THEN 'CREATE PUBLICATION ... WITH (publish_via_partition_root);  /* give each partitioned table the column list '
+          'and the row filter of its partitions, which this option ignores */'
+     ELSE format('ALTER PUBLICATION %I SET (publish_via_partition_root);', p.pubname) END),
     (NOT i.indimmediate OR key.is_generated,
      format('ALTER TABLE %s DROP CONSTRAINT %I, ADD PRIMARY KEY (...);  /* not deferrable and not generated */',
             name, coalesce(pk.conname, ''))),
@@ -54,8 +58,8 @@ constexpr const char* kTableNeeds = R"sql(
   SELECT format('ALTER TABLE %I.%I %s;', s.nspname, l.relname, need)
   FROM pg_class l JOIN pg_namespace s ON s.oid = l.relnamespace, LATERAL (VALUES
     (i.indrelid IS NOT NULL AND NOT CASE l.relreplident WHEN 'f' THEN NOT columns.has_virtual WHEN 'd' THEN i.indisprimary
-       ELSE EXISTS (SELECT FROM pg_index x WHERE x.indrelid = l.oid AND x.indisreplident AND (x.indexrelid = i.indexrelid
-                    OR i.indexrelid IN (SELECT pg_partition_ancestors(x.indexrelid)))) END,
+       ELSE EXISTS (SELECT FROM pg_index x WHERE x.indrelid = l.oid AND x.indisreplident AND key.names <@ ARRAY(
+         SELECT attname FROM pg_attribute WHERE attrelid = l.oid AND attnum = ANY ((x.indkey::int2[])[0:x.indnkeyatts - 1]))) END,
      CASE WHEN i.indisprimary THEN 'REPLICA IDENTITY DEFAULT' ELSE 'REPLICA IDENTITY USING INDEX ...' END),
     (l.relpersistence <> 'p', 'SET LOGGED')) needs (is_missing, need)
   WHERE l.oid = ANY (tree.oids) AND l.relkind = 'r' AND is_missing
@@ -74,10 +78,14 @@ WITH members AS MATERIALIZED (
   AND (puballtables OR in_schema > 0 OR (p.oid, c.oid) IN (SELECT prpubid, prrelid FROM pg_publication_rel)))
 SELECT json_build_object(
   'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'is_partitioned', c.relkind = 'p',
-  'is_restricted', NOT has_table_privilege(c.oid, 'SELECT'), 'has_column_list', r.list IS NOT NULL,
+  'is_restricted', NOT has_table_privilege(c.oid, 'SELECT'),
+  'refuses_full_identity', columns.has_virtual OR (columns.has_stored AND to_jsonb(p) ? 'pubgencols') OR EXISTS (
+    SELECT FROM pg_publication_rel x WHERE prrelid = ANY (tree.oids) AND to_jsonb(x) ->> 'prattrs' IS NOT NULL),
+  'policies', (SELECT string_agg(oid || ' ' || xmin::text, ',' ORDER BY oid) FROM pg_policy WHERE polrelid = c.oid),
   'row_filter', CASE WHEN r.filter IS NOT NULL THEN r.oid::int8 END, 'storage', c.relfilenode::int8,
   'key', key.names, 'key_types', key.types, 'key_schemas', key.schemas, 'key_record', key.record,
-  'key_is_loose', key.is_loose, 'key_constraint', coalesce(pk.oid, i.indexrelid)::int8,
+  'key_is_loose', key.is_loose, 'key_is_ambiguous', key.is_ambiguous,
+  'key_constraint', coalesce(pk.oid, i.indexrelid)::int8,
   'membership', concat_ws(' ', c.oid, p.oid, p.xmin, coalesce(r.oid::text, concat_ws(' ', '@', in_schema,
     (SELECT d.xmin FROM pg_depend d WHERE (classid, objid, objsubid, refclassid) =
        ('pg_class'::regclass, c.oid, 0, 'pg_namespace'::regclass))))),
@@ -129,14 +137,16 @@ LATERAL (
            ELSE format_type(atttypid, atttypmod) END, ', ' ORDER BY place),
          string_agg(DISTINCT opcnamespace::regnamespace::text, ', ')
            FILTER (WHERE opcnamespace <> 'pg_catalog'::regnamespace),
-         CASE WHEN bool_and(output NOT IN ('byteaout', 'jsonb_out', 'cash_out', 'array_out', 'record_out'))
+         CASE WHEN bool_and(output NOT IN ('byteaout', 'jsonb_out', 'cash_out', 'array_out', 'record_out', 'citextout',
+           'interval_out') AND NOT EXISTS (SELECT FROM pg_collation n WHERE n.oid = attcollation AND NOT collisdeterministic))
            THEN string_agg(quote_ident(attname) || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY place) END,
          bool_or(output IN ('numeric_out', 'float4out', 'float8out') AND atttypmod = -1 AND typtypmod = -1),
+         bool_or(output IN ('interval_out', 'jsonb_out') OR atttypid = ANY ('{{numeric[],real[],float8[],interval[]}}'::regtype[])),
          string_agg(quote_ident(attname), ', ') FILTER (WHERE NOT has_column_privilege(c.oid, attnum, 'SELECT'))
   FROM unnest(i.indkey::int2[], i.indclass::oid[]) WITH ORDINALITY k (number, class, place)
   JOIN pg_attribute ON (attrelid, attnum) = (c.oid, number) JOIN pg_opclass o ON o.oid = class,
   LATERAL (SELECT typoutput::text, typtypmod FROM pg_type WHERE oid = atttypid LIMIT 1) y (output)
-) key (names, is_generated, types, schemas, record, is_loose, unreadable),
+) key (names, is_generated, types, schemas, record, is_loose, is_ambiguous, unreadable),
 LATERAL (
   WITH RECURSIVE used (oid, is_nested) AS (
     SELECT atttypid, false FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0
@@ -183,7 +193,8 @@ PublishedTable table_of_facts(const nlohmann::json& facts) {
   read_fact(facts, "name", table.name);
   read_fact(facts, "is_partitioned", table.is_partitioned);
   read_fact(facts, "is_restricted", table.is_restricted);
-  read_fact(facts, "has_column_list", table.has_column_list);
+  read_fact(facts, "refuses_full_identity", table.refuses_full_identity);
+  read_fact(facts, "policies", table.policies);
   read_fact(facts, "row_filter", table.row_filter);
   read_fact(facts, "omitted", table.omitted);
   read_fact(facts, "needs", table.needs);
@@ -192,6 +203,7 @@ PublishedTable table_of_facts(const nlohmann::json& facts) {
   read_fact(facts, "key_schemas", table.key.schemas);
   read_fact(facts, "key_record", table.key.record);
   read_fact(facts, "key_is_loose", table.key.is_loose);
+  read_fact(facts, "key_is_ambiguous", table.key.is_ambiguous);
   read_fact(facts, "key_constraint", table.key.constraint);
   read_fact(facts, "membership", table.facts.membership);
   read_fact(facts, "storage", table.facts.storage);

@@ -21,8 +21,9 @@ struct TableKey {
   std::vector<std::string> names;  // empty if the table has no key that is published
   std::string types;               // changes if the same key can get other JSON
   std::string schemas;             // for the search path: those of its operators
-  std::string record;     // SQL that defines its columns; empty if SQL cannot read its JSON
-  bool is_loose = false;  // equal numbers can have different text
+  std::string record;         // SQL that defines its columns; empty if SQL cannot read its JSON
+  bool is_loose = false;      // equal numbers can have different text
+  bool is_ambiguous = false;  // so can other values, which have no canonical text
   std::uint32_t constraint = 0;
   friend bool operator==(const TableKey&, const TableKey&) = default;
 };
@@ -51,9 +52,10 @@ struct PublishedTable {
   std::string schema;
   std::string name;
   bool is_partitioned = false;
-  bool is_restricted = false;  // the role has privileges only on columns
-  bool has_column_list = false;
-  std::uint32_t row_filter = 0;  // its row of pg_publication_rel; 0 if there is none
+  bool is_restricted = false;          // the role has privileges only on columns
+  bool refuses_full_identity = false;  // the server would then reject its updates
+  std::string policies;                // changes with any policy of row security
+  std::uint32_t row_filter = 0;        // its row of pg_publication_rel; 0 if there is none
   TableKey key;
   std::vector<SourceColumn> columns;  // those of the stream
   std::string omitted;  // names of columns that events lack, although no column list says so

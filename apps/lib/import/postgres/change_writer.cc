@@ -76,7 +76,11 @@ Status ChangeWriter::make_encoder(const ImportedTable& table, Relation& relation
   for (std::size_t i = 0; i < relation.columns.size(); ++i) {
     SourceColumn& column = relation.columns[i];
     const auto found = std::ranges::find(known, column.name, &SourceColumn::name);
-    column.is_hidden = found == known.end() ? table.catalog.is_restricted : found->is_hidden;
+    // In another place, it may be another column that had this name.
+    const bool is_same =
+        found != known.end() && (std::cmp_equal(found - known.begin(), i) ||
+                                 std::ranges::count(table.catalog.key.names, column.name) > 0);
+    column.is_hidden = is_same ? found->is_hidden : table.catalog.is_restricted;
     check_mark(table, column_mark(i, column));
   }
   WEIR_TRY_ASSIGN(relation.encoder, RowEncoder::make(relation.columns, table.catalog.key.names,
@@ -132,8 +136,8 @@ void ChangeWriter::read_later(const ImportedTable& table, const RowEncoder& enco
             "updates of table {} omit its large values, so their rows are read from the table, "
             "which delays results; {}",
             table.catalog.text(),
-            table.catalog.has_column_list
-                ? "remove the large columns from the publication's column list"
+            table.catalog.refuses_full_identity
+                ? "give the publication a column list without the large columns"
                 : fmt::format("run{}: ALTER TABLE {} REPLICA IDENTITY FULL;",
                               table.catalog.is_partitioned ? ", also for each partition" : "",
                               table.catalog.sql())));

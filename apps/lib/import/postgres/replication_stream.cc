@@ -192,8 +192,8 @@ Status ReplicationStream::keep_alive(MonotonicTime now) {
   return send_status(true);
 }
 
-// The first message moves the slot. The second withdraws the flushed position, without which the
-// server never prefers this connection to another synchronous standby.
+// The first message moves the slot. The second withdraws the flushed position, so that no commit
+// waits for this connection instead of another synchronous standby.
 Status ReplicationStream::send_status(bool wants_reply) {
   const auto send = [this](Lsn flushed, char reply) {
     std::array<char, 34> status{'r'};  // the time stays zero

@@ -116,6 +116,22 @@ Status TableCopier::begin_append(TableSql& statements) {
   return {};
 }
 
+// The mark is committed under the table's lock, so no DDL comes between the rows and it. Policies
+// apply as they are at the lock, which the snapshot may not show.
+Status TableCopier::end_reading(const PublishedTable& table) {
+  WEIR_TRY_ASSIGN(std::string mark, emit_mark(ports_.sql));
+  WEIR_TRY(ports_.sql.execute("COMMIT"));
+  if (!table.policies.empty()) {
+    WEIR_TRY_ASSIGN(const std::vector<PublishedTable> now, ports_.catalog.tables(table.oid));
+    if (now.empty() || now.front().policies != table.policies) {
+      return Error(Errc::kUnavailable,
+                   fmt::format("the policies of table {} changed while it was read", table.text()));
+    }
+  }
+  mark_ = std::move(mark);
+  return {};
+}
+
 // Returns false if the catalog has changed. Lacking rows take turns with other work, because they
 // may never end.
 Result<bool> TableCopier::read_chunk(const ImportedTable& table, ImportWriter& out) {
@@ -144,8 +160,7 @@ Result<bool> TableCopier::read_chunk(const ImportedTable& table, ImportWriter& o
   if (table.catalog.has_key()) {
     WEIR_TRY(pace.job == Job::kPrune ? read_absent(table, statements, live.keys)
                                      : read_rows(table, statements, pace));
-    WEIR_TRY(ports_.sql.execute("COMMIT"));
-    WEIR_TRY_ASSIGN(mark_, emit_mark(ports_.sql));
+    WEIR_TRY(end_reading(table.catalog));
   } else {
     WEIR_TRY(begin_append(statements));
   }
@@ -211,8 +226,7 @@ Status TableCopier::append(ImportWriter& out, Timestamp time) {
                ? Status()
                : Error(Errc::kUnavailable, note_failure(table, has_ended.error()).message());
   }
-  WEIR_TRY(ports_.sql.execute("COMMIT"));
-  WEIR_TRY_ASSIGN(mark_, emit_mark(ports_.sql));
+  WEIR_TRY(end_reading(table.catalog));
   table_ = 0;
   table.position->copied = std::exchange(appended_, std::nullopt);
   table.position->form.has_inserts = true;

@@ -69,6 +69,7 @@ class TableCopier {
   Status read_rows(const ImportedTable& table, TableSql& statements, Pace& pace);
   Status read_absent(const ImportedTable& table, TableSql& statements,
                      std::span<const std::string> keys);
+  Status end_reading(const PublishedTable& table);
   Status begin_append(TableSql& statements);
   void end_copy(const ImportedTable& table);
   Error note_failure(const ImportedTable& table, const Error& error);

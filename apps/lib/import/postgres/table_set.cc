@@ -98,6 +98,12 @@ Status TableSet::admit(const std::string& topic, const PublishedTable& table, Im
     WEIR_WARN("topic {} lacks the columns {}, which are generated or not granted to the role",
               topic, json_string(table.omitted));
   }
+  if (earlier == nullptr && table.key.is_ambiguous) {
+    WEIR_WARN(
+        "equal keys of table {} can have different text, as '1 day' and '24 hours' do; if a key is "
+        "updated that way, read it as a string, or its row can be lost",
+        table.text());
+  }
   problems_.clear(ProblemKind::kRefused, topic);
   problems_.clear(ProblemKind::kGone, topic);
   return {};
@@ -122,7 +128,8 @@ void TableSet::note_other_change(const ImportedTable& table) {
 // An insert stays as it was made, whatever happens to its row.
 void TableSet::plan_inserts(const ImportedTable& table, const KeepsRows& keeps_rows) {
   TablePosition& position = *table.position;
-  if (position.copied && position_.lsn >= position.copied->end) {
+  // After a crash of the server, the stream resumes at the last imported transaction.
+  if (position.copied && position_.last_commit.lsn >= position.copied->end) {
     position.copied.reset();
   }
   if (position.has_gap) {

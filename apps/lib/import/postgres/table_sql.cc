@@ -40,29 +40,35 @@ Result<std::string> TableSql::condition_of(const std::set<std::uint32_t>& partit
   return fmt::format("({})", row.text(0, 0));
 }
 
-Result<bool> TableSql::has_row(std::uint32_t oid, const std::string& age) {
+Result<bool> TableSql::has_row(std::uint32_t oid, const std::string& test) {
   WEIR_TRY_ASSIGN(const std::string condition, condition_of({oid}));
   WEIR_TRY_ASSIGN(
       const Rows found,
       sql_.query(fmt::format(
-          "SELECT FROM (SELECT xmin FROM {} WHERE {} AND tableoid = {} LIMIT 100000) sample "
-          "WHERE age(xmin) {} LIMIT 1",
-          from(), condition, oid, age)));
+          "SELECT FROM (SELECT xmin, cmin FROM {} WHERE {} AND tableoid = {} LIMIT 100000) sample "
+          "WHERE {} LIMIT 1",
+          from(), condition, oid, test)));
   return found.size() == 1;
 }
 
 bool TableSql::keeps_rows_from(Xid horizon, std::uint32_t oid) {
   const Result<bool> found =
-      horizon != 0 ? has_row(oid, fmt::format("> age('{}'::xid)", horizon)) : false;
+      horizon != 0 ? has_row(oid, fmt::format("age(xmin) > age('{}'::xid)", horizon)) : false;
   return found.ok() && *found;
 }
 
+// A subtransaction can fill a table before ATTACH with a newer transaction id, but not with a later
+// command id. ATTACH shows in that it has updated all columns but the system's.
 bool TableSql::may_have_rows_from_ddl(std::uint32_t oid) {
-  const Result<bool> found = has_row(
-      oid,
-      fmt::format(">= (SELECT min(age(coalesce(h.xmin, c.xmin))) FROM pg_class c LEFT JOIN "
-                  "pg_inherits h ON inhrelid = c.oid AND relfilenode = c.oid WHERE c.oid = {})",
-                  oid));
+  constexpr const char* kCondition = R"sql(EXISTS (
+    SELECT FROM pg_class c JOIN pg_attribute s ON (s.attrelid, s.attnum) = (c.oid, -1)
+    LEFT JOIN pg_inherits h ON inhrelid = c.oid AND relfilenode = c.oid
+    WHERE c.oid = {0} AND (age(sample.xmin) >= age(coalesce(h.xmin, c.xmin))
+      OR sample.cmin::text::int8 < h.cmin::text::int8
+      AND (s.xmin <> h.xmin OR sample.cmin::text::int8 > s.cmin::text::int8)
+      AND NOT EXISTS (SELECT FROM pg_attribute a WHERE attrelid = {0} AND attnum > 0
+                      AND a.xmin = s.xmin AND a.cmin = s.cmin))))sql";
+  const Result<bool> found = has_row(oid, fmt::format(kCondition, oid));
   return !found.ok() || *found;
 }
 

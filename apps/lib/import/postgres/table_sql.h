@@ -35,7 +35,7 @@ class TableSql {
   std::string from() const;
   std::string key_list() const;
   Result<std::string> condition_of(const std::set<std::uint32_t>& partitions);
-  Result<bool> has_row(std::uint32_t oid, const std::string& age);
+  Result<bool> has_row(std::uint32_t oid, const std::string& test);
   Status copy_where(const std::string& rest);
 
   Connection& sql_;
