@@ -590,7 +590,10 @@ int run_stream_program(StreamProgram program, const StreamOptions& options) {
     return kDrainDeadline;
   }
   if (!done.ok()) {
-    return report(name.c_str(), Error(done.error().code(), escaped(done.error().message())));
+    const Error& error = done.error();
+    const bool is_list = error.code() == Errc::kInvalidConfig;
+    return report(name.c_str(), Error(error.code(), is_list ? escaped_lines(error.message())
+                                                            : escaped(error.message())));
   }
   if (run.refused_input()) {
     return kRuntimeFailure;

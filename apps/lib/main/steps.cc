@@ -206,7 +206,13 @@ bool Steps::has_new_output(Admin& admin) {
 
 Result<Steps::Delay> Steps::step(Admin& admin, App& app, const std::stop_token& stop) {
   if (const std::string reason = rival(admin, app); !reason.empty()) {
+    had_rival_ = true;
     return suspend(reason);
+  }
+  if (std::exchange(had_rival_, false)) {  // the next cut may be far away
+    for (auto& [job, cuts] : cuts_) {
+      cuts.publish(std::vector<Offset>());
+    }
   }
   for (auto& [job, gate] : gates_) {
     gate.close();
@@ -264,7 +270,7 @@ Status Steps::await_ended_imports(Admin& admin, const std::stop_token& stop) {
   return {};
 }
 
-// A crashed instance keeps the group from being stable, so it does not count.
+// A crashed instance keeps the group from being stable, so only a stable group decides.
 std::string Steps::rival(Admin& admin, const App& app) {
   const std::string& application = app.options().application_id;
   if (const auto group = admin.describe_group(application);
@@ -278,6 +284,8 @@ std::string Steps::rival(Admin& admin, const App& app) {
     if (instances.size() > 1) {
       return "several instances run the application";
     }
+  } else if (had_rival_) {
+    return suspension_;
   }
   for (auto& [job, gate] : gates_) {
     if (gate.standby_since() <= system_clock().monotonic() - kStandbyTimeMax) {
@@ -317,21 +325,22 @@ Steps::Delay Steps::suspend(const std::string& reason) {
 }
 
 void Steps::report(const Delay& delay, MonotonicTime began) {
-  if (delay.empty() || !suspension_.empty()) {
+  if (delay.empty()) {
     current_at_ = began;
     if (std::exchange(has_warned_of_delay_, false)) {
       WEIR_WARN("the exported tables are updated again");
     }
   } else if (system_clock().monotonic() - current_at_.load() >= kStepDelayWarned &&
              !std::exchange(has_warned_of_delay_, true)) {
-    WEIR_WARN("{}", delay_text(delay));
+    WEIR_WARN("{}", suspension_.empty() ? delay_text(delay)
+                                        : "the exported tables are not consistent yet: " + delay);
   }
 }
 
 void Steps::collect_metrics(std::vector<MetricSample>& samples) const {
   if (has_exports()) {
     const std::chrono::duration<double> age = system_clock().monotonic() - current_at_.load();
-    samples.push_back({"weir_step_age_seconds", "", age.count(), MetricKind::kGauge,
+    samples.push_back({"weir_import_step_age_seconds", "", age.count(), MetricKind::kGauge,
                        "Time since the exports last had a result for all imported records."});
   }
 }

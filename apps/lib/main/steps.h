@@ -58,7 +58,8 @@ class Steps {
   cli::Bell bell_;
   std::atomic<bool> has_input_ = true;
   std::atomic<MonotonicTime> current_at_ = system_clock().monotonic();
-  std::string suspension_;  // why the exports do not wait for cuts
+  std::string suspension_;  // why the exports have left their last cut
+  bool had_rival_ = false;
   bool has_warned_of_delay_ = false;
 };
 

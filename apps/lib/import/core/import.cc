@@ -125,7 +125,9 @@ class ImportRun {
 
   Status open() {
     WEIR_TRY(resyncs_ ? Status() : check_free());
-    is_responsible_ = true;
+    if (!std::exchange(is_responsible_, true)) {
+      outage_.end();  // waiting for another process was no failure
+    }
     gate_.set_standby(false);
     const PositionPlace place = ImportRecord::place_of(options_.name);
     WEIR_TRY_ASSIGN(auto fenced,
