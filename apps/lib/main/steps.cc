@@ -338,9 +338,13 @@ void Steps::report(const Delay& delay, MonotonicTime began) {
 }
 
 void Steps::collect_metrics(std::vector<MetricSample>& samples) const {
-  if (has_exports()) {
-    const std::chrono::duration<double> age = system_clock().monotonic() - current_at_.load();
-    samples.push_back({"weir_import_step_age_seconds", "", age.count(), MetricKind::kGauge,
+  if (!has_exports()) {
+    return;
+  }
+  const std::chrono::duration<double> age = system_clock().monotonic() - current_at_.load();
+  for (const auto& [job, gate] : gates_) {
+    const std::string labels = metric_labels({{"import", job->import_options.name}});
+    samples.push_back({"weir_import_step_age_seconds", labels, age.count(), MetricKind::kGauge,
                        "Time since the exports last had a result for all imported records."});
   }
 }
