@@ -360,8 +360,7 @@ def own_costs() -> dict[str, str]:
                str(Figure("import", f"{name}.memory"))]
               for name, label in (("stream", "CPU per change"), ("copy", "copy of 300,000 rows"),
                                   ("large_copy", "copy of 2,300,000 rows"))),
-            ["transaction of 2,000,000 rows", "", "", "", str(Figure("import", "transaction.memory"))],
-            ["from a commit to the derived row", str(Figure("import", "latency")), "", "", ""]], "import"),
+            ["transaction of 2,000,000 rows", "", "", "", str(Figure("import", "transaction.memory"))]], "import"),
         "export": table(["", "`weir export`", "PostgreSQL alone", "ratio"], [
             ["upsert", *Pair(Figure("export", "upsert"), Figure("export", "upsert.copy")).cells()]], "export"),
         "console": console(),

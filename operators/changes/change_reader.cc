@@ -19,7 +19,7 @@ bool is_optional_member(const JsonMember& member) {
   return member.shape().kind == JsonShape::Kind::kOptional;
 }
 
-// A program with other optional members counts their columns anew.
+// A program with other optional members counts their columns again.
 std::string columns_counter_name(std::string_view topic, const JsonShape& row) {
   std::string names(topic);
   for (const JsonMember& member : row.members) {
