@@ -198,7 +198,15 @@ std::string event_id_of(const TopicPartition& source, const RecordView& record) 
   if (given.has_value() && !given->is_null()) {
     return std::string(given->view());
   }
-  return fmt::format("{}/{}/{}", source.topic, source.partition.value(), record.offset.value());
+  // Every record gets one, so no format string is parsed.
+  const fmt::format_int partition(source.partition.value());
+  const fmt::format_int offset(record.offset.value());
+  std::string id;
+  id.reserve(source.topic.size() + partition.size() + offset.size() + 2);
+  id.append(source.topic).push_back('/');
+  id.append(partition.data(), partition.size()).push_back('/');
+  id.append(offset.data(), offset.size());
+  return id;
 }
 
 Headers dead_letter_headers(const DeadLetter& letter, const DeadLetterFacts& facts) {

@@ -216,12 +216,15 @@ void PendingEffects::settle(Records records) {
 std::vector<RecordRef> last_writes(const PendingEffects::Records& records) {
   // Unordered null sessions share their state, so the order of offsets is not enough.
   std::vector<std::pair<std::uint64_t, const RecordEffects*>> ordered;
+  ordered.reserve(records.size());
   for (const auto& [offset, effects] : records) {
     if (!effects.state.empty()) {
       ordered.emplace_back(effects.sequence, &effects);
     }
   }
-  std::ranges::sort(ordered);
+  if (!std::ranges::is_sorted(ordered)) {
+    std::ranges::sort(ordered);
+  }
   std::unordered_set<ByteView> known;
   std::vector<RecordRef> changes;
   for (const auto& [sequence, effects] : std::views::reverse(ordered)) {
