@@ -288,7 +288,12 @@ Status EmbeddedSource::handle_read_error(std::uint32_t index, Error error,
       return {};
     }
   }
-  fail(index, std::move(error), blocks);
+  if (error.code() == Errc::kClosed) {
+    resolve(assigned, blocks);  // a deletion closes the partition before it announces the change
+  }
+  if (!assigned.failed) {
+    fail(index, std::move(error), blocks);
+  }
   return {};
 }
 
