@@ -321,8 +321,10 @@ class ExportRun {
       }
       const Offset end = end_of(block->assignment);
       if (options_.follow ? block->next_offset > end : block->next_offset >= end) {
-        std::erase_if(ahead_.emplace_back(*block).records,
-                      [end](const RecordView& one) { return one.offset < end; });
+        if (options_.follow) {
+          std::erase_if(ahead_.emplace_back(*block).records,
+                        [end](const RecordView& one) { return one.offset < end; });
+        }
         std::erase_if(block->records, [end](const RecordView& one) { return one.offset >= end; });
         block->next_offset = end;
         source_->pause(block->assignment);
