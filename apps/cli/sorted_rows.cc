@@ -174,13 +174,11 @@ Status read_temporary(File& file, std::uint64_t position, std::span<char> out) {
 }
 
 void append_sort_field(std::string& key, ByteView field) {
-  for (const char byte : field) {
-    key += byte;
-    if (byte == '\0') {
-      key += '\1';
-    }
+  for (std::size_t zero = field.find('\0'); zero != ByteView::npos; zero = field.find('\0')) {
+    key.append(field.substr(0, zero + 1)) += '\1';
+    field.remove_prefix(zero + 1);
   }
-  key.append(2, '\0');
+  key.append(field).append(2, '\0');
 }
 
 Status SortedRows::add(ByteView key, ByteView value) {
@@ -216,6 +214,14 @@ void SortedRows::sort_buffer() {
   entries_.erase(repeated.begin(), repeated.end());
 }
 
+const char* SortedRows::sorted_row(std::size_t index) const {
+  constexpr std::size_t kAhead = 8;
+  const std::size_t later = entries_[std::min(index + kAhead, entries_.size() - 1)].start;
+  __builtin_prefetch(&buffer_[later]);
+  __builtin_prefetch(&buffer_[std::min(later + 64, buffer_.size())]);
+  return &buffer_[entries_[index].start];
+}
+
 Status SortedRows::write_run() {
   if (file_ == nullptr) {
     WEIR_TRY_ASSIGN(file_, open_unlinked_file());
@@ -223,9 +229,7 @@ Status SortedRows::write_run() {
   sort_buffer();
   RunWriter writer(*file_, run_ends_.empty() ? 0 : run_ends_.back());
   for (std::size_t i = 0; i < entries_.size(); ++i) {
-    constexpr std::size_t kAhead = 8;
-    __builtin_prefetch(&buffer_[entries_[std::min(i + kAhead, entries_.size() - 1)].start]);
-    writer.add({&buffer_[entries_[i].start]});
+    writer.add({sorted_row(i)});
   }
   WEIR_TRY_ASSIGN(const std::uint64_t end, writer.finish());
   run_ends_.push_back(end);
@@ -265,8 +269,8 @@ Status SortedRows::drain(const Visitor& visit) {
                       [&](EncodedRow row) { return visit(row.value()); });
   }
   rows.sort_buffer();
-  for (const Entry& entry : rows.entries_) {
-    if (!visit(EncodedRow{&rows.buffer_[entry.start]}.value())) {
+  for (std::size_t i = 0; i < rows.entries_.size(); ++i) {
+    if (!visit(EncodedRow{rows.sorted_row(i)}.value())) {
       break;
     }
   }

@@ -46,6 +46,8 @@ class SortedRows {
   };
 
   void sort_buffer();
+  // For a pass over the sorted entries: it prefetches a later row.
+  const char* sorted_row(std::size_t index) const;
   Status write_run();
   Status shorten_runs();
 

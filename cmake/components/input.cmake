@@ -23,4 +23,4 @@ endif()
 weir_needs(input weir::schemas)
 file(GLOB input_sources CONFIGURE_DEPENDS ${input_dir}/*.cc)
 weir_library(input DEPENDS input_json input_text schemas operators SOURCES ${input_sources}
-  BASE_DIR ${input_dir}/include)
+  BASE_DIR ${input_dir}/include LINK_PRIVATE TBB::tbb)

@@ -1,4 +1,5 @@
 #include "operators/plan/plan.h"
+#include "operators/plan/record_path.h"
 
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/user_topics.h>
@@ -50,11 +51,20 @@ bool reads_only(const Plan& plan, const std::string& topic) {
          });
 }
 
-// Whether the node's records still have the order and the timestamps of the input.
-bool follows_input(const Plan& plan, NodeId id) {
+// A store of timers is not keyed by record.
+bool has_timers(const Plan& plan, const PlanNode& node) {
+  return node.is_keyed_function && !std::ranges::all_of(node.stores, [&](const std::string& store) {
+           return plan.store(store).is_keyed_by_record;
+         });
+}
+
+// Whether the node gets its records at once, and with the timestamps of the input unless `reader`
+// only counts them.
+bool follows_input(const Plan& plan, NodeId id, const PlanNode& reader) {
   for (; plan.nodes[id].kind != NodeKind::kSource; id = plan.nodes[id].parents.front()) {
     const PlanNode& node = plan.nodes[id];
-    if (!node.stores.empty() || node.deferred_store.has_value() || node.is_keyed_function) {
+    if (node.is_keyed_function ? has_timers(plan, node) || !feeds_plain_count(plan, reader)
+                               : !node.stores.empty() || node.deferred_store.has_value()) {
       return false;
     }
   }
@@ -73,6 +83,18 @@ bool receives_all_times(const Plan& plan, const RepartitionTopic& topic, const P
          plan.nodes[selector.parents.front()].factory->timestamp_extractor();
 }
 
+// Behind a topic, all operators that withhold results follow that time, whatever reaches them.
+bool withholds_later(const Plan& plan, NodeId reader) {
+  const std::vector<bool> follows = nodes_from(plan, reader);
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    const PlanNode& node = plan.nodes[id];
+    if (follows[id] && node.factory->result_delay_ms() > 0 && node.parents != std::vector{reader}) {
+      return true;
+    }
+  }
+  return false;
+}
+
 void make_operator(PlanNode& node, FactoryPtr factory) {
   node.kind = NodeKind::kProcessor;
   node.topics.clear();
@@ -88,16 +110,32 @@ bool hand_over(Plan& plan, const RepartitionTopic& topic, bool is_sorted) {
   }
   PlanNode& sink = plan.nodes[ends.front()];
   PlanNode& source = plan.nodes[ends.back()];
-  if (!follows_input(plan, ends.front()) || source.factory->timestamp_extractor() ||
-      !(is_sorted || receives_all_times(plan, topic, sink))) {
+  if (!follows_input(plan, ends.front(), source) || source.factory->timestamp_extractor() ||
+      !(is_sorted ||
+        (receives_all_times(plan, topic, sink) && !withholds_later(plan, ends.back())))) {
     return false;
   }
   make_operator(sink, topic.handover);
   make_operator(source, std::make_shared<const PassFactory>());
+  sink.assumes_partitioned = true;
   sink.children = {ends.back()};
   sink.child_names = {source.name};
   source.parents = {ends.front()};
   return true;
+}
+
+bool allows_handovers(const Plan& plan, const std::string& input) {
+  const auto has_count = [](const RepartitionTopic& topic) { return topic.partitions != 0; };
+  return reads_only(plan, input) && std::ranges::none_of(plan.nodes, depends_on_task) &&
+         !shares_a_store(plan) && std::ranges::none_of(plan.repartition_topics, has_count);
+}
+
+// Whether the topic is written with the key of `selector`, through a filter that does nothing else.
+bool takes_key_of(const Plan& plan, const RepartitionTopic& topic, NodeId selector) {
+  const PlanNode& filter =
+      plan.nodes[plan.nodes[ends_of(plan, topic.name).front()].parents.front()];
+  return filter.parents == std::vector{selector} && filter.children.size() == 1 &&
+         dynamic_cast<const PassFactory*>(filter.factory.get()) != nullptr;
 }
 
 }  // namespace
@@ -105,9 +143,7 @@ bool hand_over(Plan& plan, const RepartitionTopic& topic, bool is_sorted) {
 std::optional<Topology> with_handovers(const Topology& topology, const std::string& input,
                                        bool is_sorted) {
   const Plan& given = topology.plan();
-  const auto has_count = [](const RepartitionTopic& topic) { return topic.partitions != 0; };
-  if (!reads_only(given, input) || std::ranges::any_of(given.nodes, depends_on_task) ||
-      shares_a_store(given) || std::ranges::any_of(given.repartition_topics, has_count)) {
+  if (!allows_handovers(given, input)) {
     return std::nullopt;
   }
   auto plan = std::make_shared<Plan>(given);
@@ -120,8 +156,42 @@ std::optional<Topology> with_handovers(const Topology& topology, const std::stri
   if (plan->repartition_topics.size() == given.repartition_topics.size()) {
     return std::nullopt;
   }
+  plan->needs_single_tasks = true;
   plan->sub_topologies = cut_into_sub_topologies(*plan);
   return Topology(std::move(plan));
+}
+
+std::optional<KeyedInput> with_keyed_input(const Topology& topology, const std::string& input) {
+  const Plan& given = topology.plan();
+  if (!allows_handovers(given, input) ||
+      std::ranges::any_of(given.nodes,
+                          [&](const PlanNode& node) { return has_timers(given, node); })) {
+    return std::nullopt;
+  }
+  const PlanNode& source = given.nodes[ends_of(given, input).front()];
+  const TimestampExtractor time = source.factory->timestamp_extractor();
+  if (source.children.size() != 1 || (time && !time.is_member)) {
+    return std::nullopt;
+  }
+  const NodeId selector = source.children.front();
+  auto plan = std::make_shared<Plan>(given);
+  plan->repartition_topics.clear();
+  std::size_t calls = 0;
+  for (const RepartitionTopic& topic : given.repartition_topics) {
+    if (takes_key_of(given, topic, selector) && hand_over(*plan, topic, true)) {
+      ++calls;
+    } else if (feeds_plain_count(given, given.nodes[ends_of(given, topic.name).back()])) {
+      plan->repartition_topics.push_back(topic);
+    } else {
+      return std::nullopt;
+    }
+  }
+  KeyWriter key_of = given.nodes[selector].factory->member_key();
+  if (!key_of || calls != given.nodes[selector].children.size()) {
+    return std::nullopt;
+  }
+  plan->sub_topologies = cut_into_sub_topologies(*plan);
+  return KeyedInput{Topology(std::move(plan)), std::move(key_of)};
 }
 
 }  // namespace weir::internal

@@ -331,7 +331,16 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
 Result<TopicPlan> InternalTopicManager::divide_topics(const std::set<std::string>& split,
                                                       KnownTopics& known) const {
   WEIR_TRY(choose_families(plan_, migrator_.recorded(), migrator_.registry(), split, log_, known));
-  return plan_topics(plan_, options_.application_id, known, options_.internal_durability);
+  WEIR_TRY_ASSIGN(TopicPlan topics,
+                  plan_topics(plan_, options_.application_id, known, options_.internal_durability));
+  if (plan_.needs_single_tasks && topics.tasks.front() > 1) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("input topic {} was recreated with several partitions, so application {} "
+                    "needs a repartition topic; start it again to add that topic",
+                    plan_.sub_topologies.front().source_topics.front(), options_.application_id));
+  }
+  return topics;
 }
 
 Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(RepartitionOrder order) {

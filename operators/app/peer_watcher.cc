@@ -52,7 +52,8 @@ std::set<std::string> stores_with_chosen_keys(const Plan& plan) {
     if (node.order_use == OrderUse::kProcessor && !node.is_keyed_function) {
       stores.insert(node.stores.begin(), node.stores.end());
     }
-    const auto follows = node.assumes_partitioned ? nodes_from(plan, id) : std::vector<bool>();
+    const auto follows = node.assumes_partitioned && !plan.needs_single_tasks ? nodes_from(plan, id)
+                                                                              : std::vector<bool>();
     for (NodeId later = 0; later < follows.size(); ++later) {
       if (follows[later]) {
         stores.insert(plan.nodes[later].stores.begin(), plan.nodes[later].stores.end());

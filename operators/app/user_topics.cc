@@ -42,7 +42,10 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
         .has_own_time_function = time && !time.is_member,
         .is_untimed = node.loads_first,
         .context_serdes = node.context_serdes,
-        .has_timed_tombstones = time.takes_null_value};
+        .has_timed_tombstones = time.takes_null_value,
+        .row_type = node.row_type,
+        .time_member = time.is_member ? time : TimestampExtractor(),
+        .has_packed_rows = node.has_packed_rows};
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
     known.is_table = known.is_table && topic.is_table;
@@ -108,6 +111,10 @@ UserTopics user_topics(const Topology& topology) {
                                                  .probe = global_table_probe(table.value),
                                                  .is_untimed = true});
   }
+  topics.reads_own_topics = !plan.repartition_topics.empty() ||
+                            std::ranges::any_of(topics.inputs, [&](const auto& input) {
+                              return topics.outputs.contains(input.first);
+                            });
   return topics;
 }
 

@@ -53,8 +53,10 @@ struct PlanNode {
   ContextSerdes context_serdes = {};  // of a sink to users' topics
   FactoryPtr factory;                 // never null
   RecordProbe probe;                  // of a source of a user's topic
+  RowType row_type;                   // likewise, of a stream
   LanesPtr lanes;                     // kLanes
   OrderUse order_use = OrderUse::kIfStateful;
+  bool has_packed_rows = false;      // kSource: see with_packed_rows()
   bool has_context_keys = false;     // kSource: see SourceDeclaration
   bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source
   bool follows_key_change = false;   // a processor with stores whose input was not repartitioned
@@ -125,6 +127,7 @@ struct PlanGlobalTable {
 // What the DSL built. Immutable once a Topology holds it.
 struct Plan {
   Status status;
+  bool needs_single_tasks = false;  // see with_handovers()
   std::vector<PlanNode> nodes;
   std::vector<PlanStore> stores;
   std::vector<RepartitionTopic> repartition_topics;

@@ -114,6 +114,7 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
   node.layout = std::move(source.layout);
   node.has_context_keys = source.has_context_keys;
   node.probe = std::move(source.probe);
+  node.row_type = source.row_type;
   return id;
 }
 

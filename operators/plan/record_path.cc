@@ -51,6 +51,14 @@ bool is_only_counted(const Plan& plan, const PlanNode& source) {
   return source.is_internal && has_only_counts_behind(plan, source);
 }
 
+bool feeds_plain_count(const Plan& plan, const PlanNode& node) {
+  if (node.children.size() != 1 || !has_only_counts_behind(plan, node)) {
+    return false;
+  }
+  const std::vector<std::string>& stores = plan.nodes[node.children.front()].stores;
+  return stores.size() == 1 && !plan.store(stores.front()).schema.is_timed();
+}
+
 // The handover's only child stands for the source of the topic.
 HandoverReaders handover_readers(const NodeSlot& slot) {
   const Plan& plan = *slot.plan;
@@ -58,10 +66,7 @@ HandoverReaders handover_readers(const NodeSlot& slot) {
   if (!has_only_counts_behind(plan, source)) {
     return HandoverReaders::kAny;
   }
-  const std::vector<std::string>& stores = plan.nodes[source.children.front()].stores;
-  const bool is_plain = source.children.size() == 1 && stores.size() == 1 &&
-                        !plan.store(stores.front()).schema.is_timed();
-  return is_plain ? HandoverReaders::kPlainCount : HandoverReaders::kCounts;
+  return feeds_plain_count(plan, source) ? HandoverReaders::kPlainCount : HandoverReaders::kCounts;
 }
 
 RepartitionValues repartition_values(const NodeSlot& slot) {

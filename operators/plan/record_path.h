@@ -17,6 +17,9 @@ std::vector<NodeId> upstream_of(const Plan& plan, NodeId id);
 // Whether the source reads a repartition topic for operators that only count.
 bool is_only_counted(const Plan& plan, const PlanNode& source);
 
+// Whether all that follows the node is one count without windows, to which no order matters.
+bool feeds_plain_count(const Plan& plan, const PlanNode& node);
+
 // Whether the records of `node` are merged or joined with others, or share a store with them.
 bool meets_other_input(const Plan& plan, NodeId node);
 

@@ -7,6 +7,7 @@
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/decimal.h>
+#include <weir/state/internal/packed_row.h>
 
 #include <algorithm>
 #include <array>
@@ -91,12 +92,34 @@ void append_code_point(unsigned code, std::string& text) {
          store_json_integer(static_cast<std::int64_t>(ticks), shape, value);
 }
 
+bool is_plain_count(std::int64_t count, const JsonShape& shape) {
+  constexpr double kYear1981 = 347'155'200;
+  constexpr double kYear2199 = 7'226'582'400;
+  const double time = static_cast<double>(count) * static_cast<double>(shape.tick_numerator);
+  const auto per_second = static_cast<double>(shape.tick_denominator);
+  return time >= kYear1981 * per_second && time < kYear2199 * per_second;
+}
+
+// It has seconds and an offset, and neither a leap second nor a comma.
+bool is_plain_time(std::string_view text) {
+  return text.size() >= 20 && text[16] == ':' && text[17] != '6' && text[19] != ',' &&
+         (text.back() == 'Z' || text[text.size() - 6] == '+' || text[text.size() - 6] == '-');
+}
+
 // Each function takes the position of a value and returns the one after it, or null to give up.
 class JsonScanner {
  public:
   using Kind = JsonShape::Kind;
 
-  JsonScanner(const char* begin, const char* end) : begin_(begin), end_(end) {}
+  enum class Forms { kAll, kPlain };  // see read_plain_json()
+
+  JsonScanner(ByteView bytes, Forms forms)
+      : begin_(bytes.data()), end_(begin_ + bytes.size()), is_plain_(forms == Forms::kPlain) {}
+
+  [[gnu::always_inline]] bool read_document(const JsonShape& shape, void* value) {
+    const char* const last = begin_ == end_ ? nullptr : read(skip_space(begin_), shape, value);
+    return last != nullptr && skip_space(last) == end_;
+  }
 
   [[gnu::always_inline]] const char* read(const char* at, const JsonShape& shape, void* value) {
     if (shape.kind == Kind::kInteger) {
@@ -306,7 +329,22 @@ class JsonScanner {
         !__builtin_mul_overflow(decimal.digits, power_of_ten(zeros), &number)) {
       return store_json_integer(*at == '-' ? -number : number, shape, value) ? last : nullptr;
     }
+    if (is_plain_ && (zeros < 0 || std::any_of(at, last, [](char byte) { return byte > '9'; }))) {
+      return nullptr;
+    }
     return store_json_scaled({at, last}, shape, value) ? last : nullptr;
+  }
+
+  [[gnu::noinline]] const char* read_plain_scaled(const char* at, const JsonShape& shape,
+                                                  void* value) {
+    const bool is_epoch = shape.kind == Kind::kEpoch;
+    if (is_at(at, '"')) {
+      return is_epoch ? read_time(at, shape, value) : nullptr;
+    }
+    const char* const last = read_scaled(at, shape, value);
+    return !is_epoch || is_plain_count(word_at<std::int64_t>(static_cast<char*>(value)), shape)
+               ? last
+               : nullptr;
   }
 
   [[gnu::noinline]] const char* read_enum(const char* at, const JsonShape& shape,
@@ -324,11 +362,15 @@ class JsonScanner {
   [[gnu::flatten, gnu::noinline]] const char* read_time(const char* at, const JsonShape& shape,
                                                         void* value) {
     if (!is_at(at, '"')) {
-      return is_json_time_text(shape) ? nullptr : read_integer(at, shape, value);
+      at = is_json_time_text(shape) ? nullptr : read_integer(at, shape, value);
+      return !is_plain_ || is_plain_count(static_cast<std::int64_t>(shape.load(value)), shape)
+                 ? at
+                 : nullptr;
     }
     std::string_view text;
     at = scan_string(at, text);
-    const std::optional<Iso8601Time> time = at == nullptr ? std::nullopt : parse_json_time(text);
+    const std::optional<Iso8601Time> time =
+        at == nullptr || (is_plain_ && !is_plain_time(text)) ? std::nullopt : parse_json_time(text);
     return time && store_json_time(*time, shape, value) ? at : nullptr;
   }
 
@@ -346,7 +388,7 @@ class JsonScanner {
         return read_time(at, shape, value);
       case Kind::kDecimal:
       case Kind::kEpoch:
-        return read_scaled(at, shape, value);
+        return is_plain_ ? read_plain_scaled(at, shape, value) : read_scaled(at, shape, value);
       case Kind::kBool:
         *static_cast<bool*>(value) = is_at(at, 't');
         return skip_word(at, is_at(at, 't') ? "true" : "false");
@@ -403,7 +445,7 @@ class JsonScanner {
   [[gnu::always_inline]] const char* read_target(const char* at, const JsonTarget& target,
                                                  void* object) {
     if (target.kind == JsonTarget::Kind::kInt64) {
-      if (is_at(at, '"')) {
+      if (is_at(at, '"') || (is_plain_ && target.shape->kind == Kind::kTime)) {
         return target.shape->kind == Kind::kTime ? read_time(at, *target.shape, target.in(object))
                                                  : nullptr;
       }
@@ -482,7 +524,7 @@ class JsonScanner {
           member == nullptr ? missing : ~(std::uint64_t{1} << (member - shape.members.data()));
       at = skip_space(at);
     }
-    return clear_missing(missing, shape, object) ? at + 1 : nullptr;
+    return missing == 0 || (!is_plain_ && clear_missing(missing, shape, object)) ? at + 1 : nullptr;
   }
 
   static const JsonMember* find_member(const JsonShape& shape, std::string_view name) {
@@ -641,6 +683,7 @@ class JsonScanner {
 
   const char* const begin_;
   const char* const end_;
+  const bool is_plain_;
   int depth_ = 0;
 };
 
@@ -694,13 +737,11 @@ bool store_json_scaled(std::string_view text, const JsonShape& shape, void* valu
 }
 
 bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
-  if (bytes.empty()) {
-    return false;
-  }
-  const char* const end = bytes.data() + bytes.size();
-  JsonScanner scanner(bytes.data(), end);
-  const char* const last = scanner.read(scanner.skip_space(bytes.data()), shape, value);
-  return last != nullptr && scanner.skip_space(last) == end;
+  return JsonScanner(bytes, JsonScanner::Forms::kAll).read_document(shape, value);
+}
+
+bool read_plain_json(ByteView bytes, const JsonShape& shape, void* row) {
+  return JsonScanner(bytes, JsonScanner::Forms::kPlain).read_document(shape, row);
 }
 
 }  // namespace weir::internal

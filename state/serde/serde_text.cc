@@ -308,7 +308,7 @@ std::string render_json(const TypeLayout& type, ByteView bytes) {
 }  // namespace
 
 std::string value_json(std::string_view layout, ByteView bytes) {
-  return render_json(take_layout(layout), bytes);
+  return layout == "string" ? json_bytes(bytes) : render_json(take_layout(layout), bytes);
 }
 
 std::string key_excerpt(std::string_view layout, NullableBytes key) {

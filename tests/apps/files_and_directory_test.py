@@ -64,7 +64,8 @@ class EqualityCase(JobCase):
         shutil.rmtree(self.data, ignore_errors=True)
         files = [f"{topic}=" + self.file(f"sorted-{topic}", as_json(sorted(rows, key=lambda row: row["at"])))
                  for topic, rows in sales.items()]
-        self.run_program(job, "--load", *files, "--as-written", "--finish", *ONE_THREAD)
+        self.run_program(job, "--load", *files, "--as-written", "--finish", *ONE_THREAD,
+                         "--config", "production.exception.handler=continue")  # which keeps the repartitions
         return {topic: form(self.consume(topic)) for topic, form in outputs.items()}
 
     def consume(self, topic):

@@ -160,7 +160,8 @@ class Replays(ShopCase):
         for program in ("temperatures", "temperatures_fixed"):  # the filter's records advance time too
             replayed = self.lines(program, "--replay", "--allow-loss", "late")
             self.assertIn("with reason late", self.stderr)
-            self.run_program(program, "--application-id", program, "--topic", f"hourly-maxima={program}", "--finish")
+            self.run_program(program, "--application-id", program, "--topic", f"hourly-maxima={program}", "--finish",
+                             "--config", "production.exception.handler=continue")  # which keeps the repartition
             stored = [line.split("\t") for line in self.lines("weir", "consume", program, "--print-key")]
             self.assertEqual(replayed, sorted(f"{room}\t{start}\t{value}" for room, start, _, value in stored))
 

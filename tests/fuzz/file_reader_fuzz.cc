@@ -39,23 +39,37 @@ FileFormat format_of(unsigned kind, unsigned bits) {
   return format;
 }
 
-void read_as_file(std::string_view content, const std::string& layout, const FileFormat& format) {
-  constexpr int kRecordsMax = 2000;
-  const int file = ::memfd_create("input", MFD_CLOEXEC);
-  WEIR_ASSERT(file >= 0 && ::write(file, content.data(), content.size()) == std::ssize(content));
-  cli::Notices notices([](const std::string& /*text*/) {});
-  int records = 0;
-  const auto take = [&](const Result<std::string_view>& value, std::uint64_t /*line*/) {
-    if (value.ok() && format.input_format == "csv") {
+class ValueCheck final : public cli::BatchDecoder {
+ public:
+  explicit ValueCheck(bool expects_json) : expects_json_(expects_json) {}
+
+  void clear() override {}
+  void add(const Result<std::string_view>& value, std::uint64_t /*line*/) override {
+    ++records_;
+    if (value.ok() && expects_json_) {
       exporting::TextArena arena;
       std::vector<ExportMember> members;
       WEIR_ASSERT(std::ranges::count(*value, '[') + std::ranges::count(*value, '{') > 400 ||
                   exporting::JsonSplitter(arena).split(*value, members).ok());
     }
-    return ++records < kRecordsMax ? Status() : Error(Errc::kClosed, "enough");
-  };
-  cli::read_file_records("/proc/self/fd/" + std::to_string(file), {layout, {}, {}}, format, notices,
-                         take)
+  }
+  Status deliver(std::uint64_t /*end_line*/) override {
+    constexpr int kRecordsMax = 2000;
+    return records_ < kRecordsMax ? Status() : Error(Errc::kClosed, "enough");
+  }
+
+ private:
+  bool expects_json_;
+  int records_ = 0;
+};
+
+void read_as_file(std::string_view content, const std::string& layout, const FileFormat& format) {
+  const int file = ::memfd_create("input", MFD_CLOEXEC);
+  WEIR_ASSERT(file >= 0 && ::write(file, content.data(), content.size()) == std::ssize(content));
+  cli::Notices notices([](const std::string& /*text*/) {});
+  cli::read_file_records(
+      "/proc/self/fd/" + std::to_string(file), {layout, {}, {}}, format, notices,
+      {[&] { return std::make_unique<ValueCheck>(format.input_format == "csv"); }, 1, 1000})
       .ignore("any input may be refused");
   ::close(file);
 }

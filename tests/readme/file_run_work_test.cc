@@ -188,6 +188,22 @@ TEST_F(FileRunWork, AHandoverForwardsWhatATopicWould) {
   EXPECT_TRUE(results->dropped.empty());
 }
 
+// Without the topic, the window would not see the time of a record that the filter drops.
+TEST(Handovers, NeedSortedInputForAWindowBehindAFilter) {
+  weir::StreamBuilder builder;
+  builder.from(kSteps, &Step::at)
+      .select_key(&Step::walker)
+      .repartition({.name = "walkers"})
+      .filter([](const Step& step) { return step.walker != "w0"; })
+      .group_by_key()
+      .windowed_by(weir::TimeWindows::tumbling(std::chrono::hours(1), weir::kNoGrace))
+      .emit(weir::Emit::kOnClose)
+      .count("steps");
+  const weir::Topology topology = std::move(builder).build();
+  EXPECT_TRUE(weir::internal::with_handovers(topology, "steps", true).has_value());
+  EXPECT_FALSE(weir::internal::with_handovers(topology, "steps", false).has_value());
+}
+
 TEST(Handovers, KeepTheTopicWhereTheTaskMatters) {
   const auto hands_over = [](const auto& define) {
     weir::StreamBuilder builder;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/input/reader_memory.h"
 #include "apps/lib/input/time_column.h"
 
 #include <weir/runtime/result.h>
@@ -50,6 +51,11 @@ class CsvColumn {
   void rewind() {
     if (times_) {
       times_->rewind();
+    }
+  }
+  void exchange(ReaderMemory& memory) {
+    if (times_) {
+      memory.swap(times_->memory());
     }
   }
 

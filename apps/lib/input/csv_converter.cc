@@ -80,7 +80,7 @@ std::vector<std::string> CsvConverter::named_fields() const {
 }
 
 Error CsvConverter::header_error(const std::string& text) const {
-  return {Errc::kInvalidArgument, fmt::format("{}: {}", notices_.place(header_.line), text)};
+  return {Errc::kInvalidArgument, fmt::format("{}: {}", notices_->place(header_.line), text)};
 }
 
 bool CsvConverter::is_known_name(const std::string& name) const {
@@ -106,7 +106,7 @@ Status CsvConverter::learn(const CsvHead& head) {
     const auto record = row.as<CsvRecordView>();
     if (Status status = is_data(record) ? convert(record) : Status();
         !status.ok() && status.error().code() == Errc::kInvalidArgument) {
-      return std::move(status).error().with_context(notices_.place(record.line));
+      return std::move(status).error().with_context(notices_->place(record.line));
     }
   }
   for (std::vector<Member>* members : {&value_members_, &field_members_}) {
@@ -129,22 +129,22 @@ Status CsvConverter::read_header(const CsvHead& head) {
     return header_error("the header: " + cells.error().message());
   }
   for (const CsvRecord& title : head.skipped) {
-    notices_.warn("lines above the header", title.line,
-                  "skipped, because it is above the header: " + shown_cells(title.fields));
+    notices_->warn("lines above the header", title.line,
+                   "skipped, because it is above the header: " + shown_cells(title.fields));
   }
   if (head.has_row_names) {
     first_column_ = 1;
     names_.emplace(names_.begin());
-    notices_.warn("row names", header_.line,
-                  "each row has one more field than the header, so the first is skipped as a row "
-                  "name; if it is none, add the missing name to the header");
+    notices_->warn("row names", header_.line,
+                   "each row has one more field than the header, so the first is skipped as a row "
+                   "name; if it is none, add the missing name to the header");
   }
   if (!options_.format.columns.empty() && header_.last_line < header_.line &&
       std::ranges::any_of(
           head.rows.front().fields,
           [this](const std::string& cell) { return is_known_name(cell); })) {
-    notices_.warn("headers", header_.line,
-                  "read as data because of --columns, although it looks like a header");
+    notices_->warn("headers", header_.line,
+                   "read as data because of --columns, although it looks like a header");
   }
   const auto is_unused = [&](const CsvRecord& row) {
     return row.fields.size() < names_.size() || row.fields[names_.size() - 1].empty();
@@ -154,9 +154,9 @@ Status CsvConverter::read_header(const CsvHead& head) {
   }
   if (options_.values.fields.empty() && options_.format.columns.empty() &&
       std::ranges::any_of(names_, looks_like_value)) {
-    notices_.warn("headers", header_.line,
-                  "read as the header, although it looks like data: " + shown_cells(names_) +
-                      "; if it is data, name the columns with --columns");
+    notices_->warn("headers", header_.line,
+                   "read as the header, although it looks like data: " + shown_cells(names_) +
+                       "; if it is data, name the columns with --columns");
   }
   for (std::size_t i = 0; i < names_.size(); ++i) {
     if (names_[i].empty()) {
@@ -239,9 +239,9 @@ Status CsvConverter::choose_values() {
     return check_members();
   }
   if (!unknown.empty()) {
-    notices_.warn("columns", header_.line,
-                  "these columns are not in the value, because the schema lacks them: " +
-                      shown_cells(unknown));
+    notices_->warn("columns", header_.line,
+                   "these columns are not in the value, because the schema lacks them: " +
+                       shown_cells(unknown));
   }
   return {};
 }
@@ -261,7 +261,7 @@ Status CsvConverter::check_members() const {
     if (!field.is_nullable) {
       return header_error(problem + "; name the member like its column");
     }
-    notices_.warn("columns", header_.line, problem + ", so it is empty");
+    notices_->warn("columns", header_.line, problem + ", so it is empty");
   }
   return {};
 }
@@ -316,9 +316,9 @@ void CsvConverter::learn_types(const CsvHead& head) {
   spelling.usual_mark = marks.size() == 1 ? *marks.begin() : std::nullopt;
   for (Member& member : value_members_) {
     if (const std::string* const text = member.column.learn(cells[member.index], spelling)) {
-      notices_.warn("types", header_.line,
-                    fmt::format("{} is written as text, because it contains '{}'", member.label,
-                                shown_cell(*text)));
+      notices_->warn("types", header_.line,
+                     fmt::format("{} is written as text, because it contains '{}'", member.label,
+                                 shown_cell(*text)));
     }
   }
   for (Member& member : std::span(field_members_).first(options_.key_fields.size())) {
@@ -423,7 +423,7 @@ Status CsvConverter::append_unusual(Member& member, const CsvRecordView& record,
     return std::move(value).error().with_context(member.label);
   }
   if (is_open_) {
-    notices_.note(record.line, member.label, cell, *value);
+    notices_->note(record.line, member.label, cell, *value);
     member.notes |= value->notes;
   }
   if (!value->json.empty()) {
@@ -440,7 +440,7 @@ Status CsvConverter::to_json(const CsvRecordView& record, std::vector<Member>& m
   for (Member& member : members) {
     const std::string_view cell = cell_at(record, member.index);
     if (member.characters && is_open_ && !is_null(cell)) {
-      member.characters->see(cell, member.label, record.line, notices_);
+      member.characters->see(cell, member.label, record.line, *notices_);
     }
     const bool is_special = is_null(cell) || !record.texts.empty() ||
                             (member.scale && may_exceed_scale(cell, *member.scale));
@@ -465,11 +465,11 @@ Status CsvConverter::convert(const CsvRecordView& record) {
 // A file that quotes its header quotes all text, so its quotation marks tell nothing.
 void CsvConverter::warn_of_quotes(const CsvRecordView& record) {
   if (has_quoted_rows(record)) {
-    notices_.warn("quoted rows", record.line, kQuotedRows);
+    notices_->warn("quoted rows", record.line, kQuotedRows);
   }
   if (record.has_needless_quotes && !header_.has_needless_quotes && options_.format.quote.empty() &&
       !std::exchange(has_needless_quotes_, true)) {
-    notices_.warn(
+    notices_->warn(
         "quoted text", record.line,
         "a field loses the quotation marks around it, and later ones likewise; if they are "
         "part of the text, pass --quote none, and otherwise --quote rfc4180");
@@ -481,7 +481,7 @@ void CsvConverter::warn_of_quotes(const CsvRecordView& record) {
   if (!record.empty_quotes.empty() && !header_.starts_quoted && options_.values.is_struct &&
       std::ranges::any_of(value_members_, loses_empty_text) &&
       !std::exchange(has_empty_quotes_, true)) {
-    notices_.warn(
+    notices_->warn(
         "empty text", record.line,
         "\"\" is read as null, in later rows too; to keep empty text, declare a std::string, "
         "or write the file with --csv-text spreadsheet");
@@ -490,20 +490,21 @@ void CsvConverter::warn_of_quotes(const CsvRecordView& record) {
 
 void CsvConverter::warn_of_shape(const CsvRecordView& record) {
   if (record.fields.size() < names_.size() && !std::exchange(has_short_rows_, true)) {
-    notices_.warn("short rows", record.line,
-                  fmt::format("the row has only {} of {} fields; the last ones are taken as empty, "
-                              "in later rows too",
-                              record.fields.size(), names_.size()));
+    notices_->warn(
+        "short rows", record.line,
+        fmt::format("the row has only {} of {} fields; the last ones are taken as empty, "
+                    "in later rows too",
+                    record.fields.size(), names_.size()));
   }
   if (!record.texts.empty() && !std::exchange(has_marked_text_, true)) {
-    notices_.warn("marked text", record.line,
-                  fmt::format("'{}' is read without its mark for spreadsheets, and later cells "
-                              "likewise; to keep such marks, pass --quote rfc4180",
-                              shown_cell(record.fields[record.texts.front()])));
+    notices_->warn("marked text", record.line,
+                   fmt::format("'{}' is read without its mark for spreadsheets, and later cells "
+                               "likewise; to keep such marks, pass --quote rfc4180",
+                               shown_cell(record.fields[record.texts.front()])));
   }
   warn_of_quotes(record);
   if (names_.size() > 1 && is_total_row(record)) {
-    notices_.warn("totals", record.line, "it looks like a row of totals, but is read as data");
+    notices_->warn("totals", record.line, "it looks like a row of totals, but is read as data");
   }
 }
 
@@ -517,6 +518,20 @@ std::optional<CsvRow> CsvConverter::row_of(const CsvRecordView& record) {
   }
   warn_of_shape(record);
   return CsvRow{record.line, {}, value_.view(), fields_.view()};
+}
+
+void CsvConverter::exchange(ReaderMemory& memory) {
+  for (bool* const has_warned :
+       {&has_short_rows_, &has_needless_quotes_, &has_empty_quotes_, &has_marked_text_}) {
+    memory.swap(*has_warned);
+  }
+  for (std::vector<Member>* members : {&value_members_, &field_members_}) {
+    for (Member& member : *members) {
+      memory.swap(member.notes);
+      memory.swap(member.characters);
+      member.column.exchange(memory);
+    }
+  }
 }
 
 }  // namespace weir::cli

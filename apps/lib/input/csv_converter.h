@@ -22,9 +22,9 @@ struct CsvRow {
 };
 
 // Converts the records of one CSV file to JSON. It reads no input, and a copy that is made after
-// learn() can convert any part of the file.
+// learn() can convert any part of the file, given the memory of the rows before it.
 //
-// Threading: confined to its owner, like the Notices that its copies share.
+// Threading: confined to its owner, like its Notices.
 class CsvConverter {
  public:
   struct Options {
@@ -38,7 +38,7 @@ class CsvConverter {
   };
 
   // The arguments outlive it.
-  CsvConverter(const Options& options, Notices& notices) : options_(options), notices_(notices) {}
+  CsvConverter(const Options& options, Notices& notices) : options_(options), notices_(&notices) {}
 
   // Whether a schema or an option has this name for a column.
   bool is_known_name(const std::string& name) const;
@@ -47,6 +47,8 @@ class CsvConverter {
   Status learn(const CsvHead& head);
   // Returns nullopt if the record is no data, such as a header. Requires: learn() has succeeded.
   std::optional<CsvRow> row_of(const CsvRecordView& record);
+  void report_to(Notices& notices) { notices_ = &notices; }
+  void exchange(ReaderMemory& memory);
 
  private:
   enum class Empty { kNull, kOmitted, kText, kRefused };
@@ -84,7 +86,7 @@ class CsvConverter {
   Status convert(const CsvRecordView& record);
 
   const Options& options_;
-  Notices& notices_;
+  Notices* notices_;
   char separator_ = ',';
   std::size_t first_column_ = 0;  // 1 after the name of a row
   std::size_t fields_min_ = 0;    // of a row

@@ -68,4 +68,20 @@ Result<std::optional<CsvRow>> CsvInput::next() {
   }
 }
 
+Status CsvInput::fill(RawRows& rows) {
+  while (!rows.is_full()) {
+    if (const std::optional<CsvReader::Line> line = reader_.next_line()) {
+      rows.add(line->number, line->text);
+    } else if (std::optional<CsvRecord> record = reader_.next()) {
+      rows.add(*std::move(record));
+    } else if (end_ != TextEnd::kOpen) {
+      break;
+    } else {
+      WEIR_TRY_ASSIGN(const std::string_view text, read_text());
+      reader_.append(text, end_);
+    }
+  }
+  return {};
+}
+
 }  // namespace weir::cli

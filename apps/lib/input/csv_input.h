@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/lib/input/csv_converter.h"
+#include "apps/lib/input/raw_rows.h"
 #include "apps/lib/input/text/input_file.h"
 #include "apps/lib/input/text/text_decoder.h"
 
@@ -26,6 +27,10 @@ class CsvInput {
   Status open();
   // Returns nullopt at the end. Errors: the input's.
   Result<std::optional<CsvRow>> next();
+  // Instead of next(), for copies of the converter: adds rows until there is no room or no more.
+  Status fill(RawRows& rows);
+  const CsvConverter& converter() const { return converter_; }
+  const CsvDialect& dialect() const { return reader_.dialect(); }
 
  private:
   Result<CsvHead> read_head(std::string& text);

@@ -170,10 +170,8 @@ void CsvReader::skip_line_end() {
   }
 }
 
-[[gnu::flatten]] bool CsvReader::read_record() {
-  skip_line_end();
-  const std::string_view text = std::string_view(buffer_).substr(at_, record_bytes_max_);
-  record_.line = record_.last_line = line_;
+inline void CsvReader::begin_record(std::uint64_t line) {
+  record_.line = record_.last_line = line;
   record_.fields.clear();
   record_.error.clear();
   record_.starts_quoted = false;
@@ -181,6 +179,12 @@ void CsvReader::skip_line_end() {
   record_.empty_quotes.clear();
   record_.has_needless_quotes = false;
   unescaped_.clear();
+}
+
+[[gnu::flatten]] bool CsvReader::read_record() {
+  skip_line_end();
+  const std::string_view text = std::string_view(buffer_).substr(at_, record_bytes_max_);
+  begin_record(line_);
   if (is_comment(text, dialect_.comment)) {
     ++line_;
     skips_line_ = true;
@@ -205,15 +209,71 @@ void CsvReader::skip_line_end() {
   return true;
 }
 
+inline bool CsvReader::is_blank() const {
+  return std::ranges::all_of(record_.fields,
+                             [](std::string_view field) { return field.empty(); }) &&
+         record_.error.empty() && record_.texts.empty();
+}
+
 CsvRecordView* CsvReader::next_view() {
-  const auto is_empty = [](std::string_view field) { return field.empty(); };
   while (read_record()) {
-    if (!record_.error.empty() || !record_.texts.empty() ||
-        !std::ranges::all_of(record_.fields, is_empty)) {
+    if (!is_blank()) {
       return &record_;
     }
   }
   return nullptr;
+}
+
+std::optional<CsvReader::Line> CsvReader::next_line() {
+  skip_line_end();
+  const std::string_view text = std::string_view(buffer_).substr(at_, record_bytes_max_);
+  const char* end = nullptr;
+  bool is_quoted = false;
+  visit_bytes(
+      text, [](auto byte) { return (byte == '"') | (byte == '\n') | (byte == '\r'); },
+      [&](const char* at) {
+        if (*at != '"') {
+          end = at;
+          return false;
+        }
+        is_quoted = !is_quoted;
+        return !is_quoted || at == text.data() || at[-1] == dialect_.separator || at[-1] == '"';
+      });
+  if (end == nullptr || is_quoted) {
+    return std::nullopt;
+  }
+  at_ += static_cast<std::size_t>(end - text.data()) + 1;
+  after_cr_ = *end == '\r';
+  return Line{{text.data(), end}, line_++};
+}
+
+// Gives up at a quotation mark, and at a field that may have to be trimmed.
+inline bool CsvReader::split_unquoted(std::string_view line) {
+  const char* begin = line.data();
+  const auto add_field = [&](const char* end) {
+    const auto is_visible = [](char byte) { return static_cast<unsigned char>(byte) > ' '; };
+    record_.fields.emplace_back(begin, static_cast<std::size_t>(end - begin));
+    return begin == end || (is_visible(*begin) && is_visible(end[-1]));
+  };
+  const auto stops = [separator = static_cast<signed char>(dialect_.separator)](auto byte) {
+    return (byte == separator) | (byte == '"');
+  };
+  const auto take = [&](const char* at) {
+    const bool is_added = *at != '"' && add_field(at);
+    begin = at + 1;
+    return is_added;
+  };
+  return dialect_.separator != ' ' && !line.starts_with(kByteOrderMark) &&
+         visit_bytes(line, stops, take) && add_field(line.data() + line.size());
+}
+
+[[gnu::flatten]] CsvRecordView* CsvReader::split(const Line& line) {
+  begin_record(line.number);
+  if (!is_comment(line.text, dialect_.comment) && !split_unquoted(line.text)) {
+    record_.fields.clear();
+    FieldScanner(line.text, dialect_, record_, unescaped_).scan();
+  }
+  return is_blank() ? nullptr : &record_;
 }
 
 std::optional<CsvRecord> CsvReader::next() {

@@ -72,12 +72,25 @@ class CsvReader {
   std::optional<CsvRecord> next();
   // The same without copies, or null. The caller may use and change the record until the next call.
   CsvRecordView* next_view();
+  // next_view() in two steps, of which another reader of the dialect can take the second. A line is
+  // returned only if it is complete and its quotation marks are simple; otherwise, call next_view().
+  struct Line {
+    std::string_view text;  // valid until append()
+    std::uint64_t number = 0;
+  };
+  std::optional<Line> next_line();
+  // Returns null if the line is no record.
+  CsvRecordView* split(const Line& line);
+  const CsvDialect& dialect() const { return dialect_; }
   // The line whose open quotation mark holds back later lines. Requires: next() returned nullopt.
   std::optional<std::uint64_t> blocked_line() const;
 
  private:
   void skip_line_end();
+  void begin_record(std::uint64_t line);
   bool read_record();
+  bool split_unquoted(std::string_view line);
+  bool is_blank() const;
 
   CsvDialect dialect_;
   std::size_t record_bytes_max_;

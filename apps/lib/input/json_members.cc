@@ -61,6 +61,17 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
   return part;
 }
 
+void JsonMembers::exchange(Part& part, ReaderMemory& memory) {
+  memory.swap(part.notes);
+  memory.swap(part.characters);
+  if (part.times) {
+    memory.swap(part.times->memory());
+  }
+  for (Part& inner : part.parts) {
+    exchange(inner, memory);
+  }
+}
+
 // Requires: a number, or a string without escapes.
 ExportValue JsonMembers::keep_scalar(std::string_view json) {
   json = arena_.keep(json);

@@ -3,6 +3,7 @@
 #include "apps/lib/input/narrow_numbers.h"
 #include "apps/lib/input/notices.h"
 #include "apps/lib/input/object_splitter.h"
+#include "apps/lib/input/reader_memory.h"
 #include "apps/lib/input/schema_layout.h"
 #include "apps/lib/input/text_buffer.h"
 #include "apps/lib/input/time_column.h"
@@ -37,6 +38,7 @@ class JsonMembers {
   }
   // Whether a member of the document has members or elements.
   bool has_nested_parts() const { return has_nested_parts_; }
+  void exchange(ReaderMemory& memory) { exchange(root_, memory); }
 
  private:
   // A member, and the part that it is read as.
@@ -63,6 +65,7 @@ class JsonMembers {
 
   Part plan(const state::TypeLayout& type, const std::string& path, const TimeSpelling& times,
             int depth);
+  static void exchange(Part& part, ReaderMemory& memory);
   static void match_members(Part& part);
   static void join_members(Part& part, char open);
   // These set `change` unless the value stays as it is.

@@ -163,4 +163,16 @@ Result<std::optional<LineReader::Line>> LineInput::next() {
   return next_element();
 }
 
+Status LineInput::fill(RawRows& rows) {
+  while (!rows.is_full()) {
+    const Result<std::optional<LineReader::Line>> line = next();
+    if (!line.ok() || !*line) {
+      return line.status();
+    }
+    rows.add((*line)->number, (*line)->text,
+             (*line)->too_long ? RawRows::Kind::kLongLine : RawRows::Kind::kLine);
+  }
+  return {};
+}
+
 }  // namespace weir::cli

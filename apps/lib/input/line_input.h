@@ -3,6 +3,7 @@
 #include "apps/lib/input/json_documents.h"
 #include "apps/lib/input/json_lines.h"
 #include "apps/lib/input/notices.h"
+#include "apps/lib/input/raw_rows.h"
 
 #include <weir/main/file_format.h>
 
@@ -40,6 +41,8 @@ class LineInput {
   // Returns nullopt at the end. Errors: the LineReader's; kInvalidRecord, with the line, if the
   // rest of the file cannot be trusted.
   Result<std::optional<LineReader::Line>> next();
+  // Adds the next lines until there is no room or no more.
+  Status fill(RawRows& rows);
 
  private:
   Result<std::optional<LineReader::Line>> next_element();

@@ -24,6 +24,7 @@ class LocalTimes {
   Instants instants_of(std::int64_t local);
   // Returns the time of the next row.
   std::int64_t choose(const Instants& instants);
+  bool operator==(const LocalTimes&) const = default;
 
  private:
   // Rows are often out of order by that much, so a smaller step shows nothing.
@@ -34,11 +35,13 @@ class LocalTimes {
     std::uint64_t count = 0;
     std::int64_t longest = 0;
     std::int64_t longest_short = 0;  // below a quarter of an hour
+    bool operator==(const Steps&) const = default;
   };
   // Adjacent rows with one time.
   struct Run {
     std::int64_t time = 0;
     std::uint64_t rows = 0;
+    bool operator==(const Run&) const = default;
   };
 
   std::int64_t by_order(const Instants& instants) const;

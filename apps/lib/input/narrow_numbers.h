@@ -23,6 +23,7 @@ Result<std::string> fit_to_scale(std::string_view text, int scale, std::string_v
 class CharacterWatch {
  public:
   void see(std::string_view text, const std::string& label, std::uint64_t line, Notices& notices);
+  bool operator==(const CharacterWatch&) const = default;
 
  private:
   bool has_digit_ = false;

@@ -33,6 +33,19 @@ std::string Notices::place(std::uint64_t line) const {
   return file_.empty() ? fmt::format("line {}", line) : fmt::format("{}:{}", file_, line);
 }
 
+Notices Notices::deferring() const {
+  Notices copy(sink_, likely_zone_);
+  copy.file_ = file_;
+  copy.defers_ = true;
+  return copy;
+}
+
+std::vector<Notices::Deferred> Notices::take_deferred() {
+  notes_.clear();
+  counts_.clear();
+  return std::exchange(deferred_, {});
+}
+
 void Notices::warn_of_file(const std::string& text) const {
   if (!is_quiet_) {
     sink_(text);
@@ -42,7 +55,10 @@ void Notices::warn_of_file(const std::string& text) const {
 void Notices::warn(std::string_view kind, std::uint64_t line, std::string_view text) {
   constexpr std::uint64_t kWarningsMax = 20;
   const std::uint64_t count = ++counts_[std::string(kind)];
-  if (count <= kWarningsMax) {
+  if (defers_ && count <= kWarningsMax + 1) {
+    deferred_.push_back({line, [line, of = std::string(kind), kept = std::string(text)](
+                                   Notices& to) { to.warn(of, line, kept); }});
+  } else if (count <= kWarningsMax) {
     warn_of_file(fmt::format("{}: {}", place(line), text));
   } else if (count == kWarningsMax + 1) {
     warn_of_file(fmt::format("{}: further warnings about {} are omitted", place(line), kind));
@@ -63,6 +79,11 @@ void Notices::note(std::uint64_t line, std::string_view name, std::string_view c
     return;
   }
   known->second |= notes;
+  if (defers_) {
+    deferred_.push_back({line, [line, value, of = std::string(name), kept = std::string(cell)](
+                                   Notices& to) { to.note(line, of, kept, value); }});
+    return;
+  }
   std::string text = fmt::format("{}: {}: '{}' is read as {}, and later cells likewise",
                                  place(line), name, shown_cell(cell), shown_cell(value.json));
   for (const auto& [note, remedy] : kNoteTexts) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace weir::cli {
 
@@ -63,6 +64,15 @@ class Notices {
   explicit Notices(Sink sink, std::string likely_zone = {})
       : sink_(std::move(sink)), likely_zone_(std::move(likely_zone)) {}
 
+  // A call that names a line.
+  struct Deferred {
+    std::uint64_t line = 0;
+    std::function<void(Notices&)> repeat;
+  };
+  // A copy for a reader that is ahead of the others. It keeps such calls until take_deferred().
+  Notices deferring() const;
+  std::vector<Deferred> take_deferred();
+
   // From now on, only warn(text) has an effect.
   void silence_readers() { is_quiet_ = true; }
   void set_file(std::string name) { file_ = std::move(name); }
@@ -85,6 +95,8 @@ class Notices {
   std::string likely_zone_;
   std::string file_;
   bool is_quiet_ = false;
+  bool defers_ = false;
+  std::vector<Deferred> deferred_;
   std::map<std::string, unsigned, std::less<>> notes_;        // by name
   std::map<std::string, std::uint64_t, std::less<>> counts_;  // by kind
 };

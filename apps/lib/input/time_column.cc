@@ -164,7 +164,8 @@ std::optional<TimeColumn::Count> TimeColumn::read_count(const std::string& cell)
 void TimeColumn::learn_order(const DateReadings& readings) {
   if (readings.month_first.has_value() != readings.day_first.has_value()) {
     const DateOrder shown = readings.month_first ? DateOrder::kMonthFirst : DateOrder::kDayFirst;
-    order_ = order_ == DateOrder::kUnknown || order_ == shown ? shown : DateOrder::kMixed;
+    memory_.order =
+        memory_.order == DateOrder::kUnknown || memory_.order == shown ? shown : DateOrder::kMixed;
   }
 }
 
@@ -178,24 +179,24 @@ void TimeColumn::learn(std::span<const std::string* const> cells) {
     are_spreadsheet_days &= (is_early || (count && kind_ == Kind::kDate)) &&
                             is_between(count->in_spreadsheet_days(), 2000, 2040);
     if (is_early && !other_reading(*cell, *count)) {
-      counting_ = Counting::kOwnUnit;
+      memory_.counting = Counting::kOwnUnit;
     }
   }
-  counting_ = are_spreadsheet_days ? Counting::kSpreadsheetDays : counting_;
+  memory_.counting = are_spreadsheet_days ? Counting::kSpreadsheetDays : memory_.counting;
   rewind();
 }
 
 void TimeColumn::rewind() {
   if (spelling_.zone != nullptr && kind_ == Kind::kInstant) {
-    local_times_.emplace(*spelling_.zone);
+    memory_.local_times.emplace(*spelling_.zone);
   }
 }
 
 CellText TimeColumn::to_text(internal::Iso8601Time time, bool has_zone, unsigned notes) {
   const bool is_local = !has_zone && kind_ == Kind::kInstant;
-  if (is_local && local_times_) {
-    const LocalTimes::Instants instants = local_times_->instants_of(time.seconds.count());
-    time.seconds = std::chrono::seconds(local_times_->choose(instants));
+  if (is_local && memory_.local_times) {
+    const LocalTimes::Instants instants = memory_.local_times->instants_of(time.seconds.count());
+    time.seconds = std::chrono::seconds(memory_.local_times->choose(instants));
     notes |= instants.is_skipped ? CellValue::kSkippedTime : 0U;
     notes |= instants.first != instants.last ? CellValue::kRepeatedTime : 0U;
   }
@@ -268,7 +269,7 @@ Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count
       given != kEpochUnits.end()) {
     return convert_in_unit(cell, count, given->second);
   }
-  if (!spelling_.unit.empty() || counting_ == Counting::kSpreadsheetDays) {
+  if (!spelling_.unit.empty() || memory_.counting == Counting::kSpreadsheetDays) {
     if (is_between(count.in(kDayUnit), 0, 10'000)) {
       return to_value(split_nanos(count.in_spreadsheet_days()), false,
                       spelling_.unit.empty() ? CellValue::kOtherUnit : 0U);
@@ -278,13 +279,13 @@ Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count
   const WideNanos time = count.in(*unit_);
   if (time > 0 && !is_between(time, 1980, 2200)) {
     if (std::optional<CellValue> other = other_reading(cell, count);
-        other && counting_ != Counting::kOwnUnit) {
-      counting_ = Counting::kOtherUnit;
+        other && memory_.counting != Counting::kOwnUnit) {
+      memory_.counting = Counting::kOtherUnit;
       return *std::move(other);
     }
     if (time < start_of_year(1980) &&
-        std::exchange(counting_, Counting::kOwnUnit) == Counting::kOtherUnit) {
-      counting_ = Counting::kOtherUnit;
+        std::exchange(memory_.counting, Counting::kOwnUnit) == Counting::kOtherUnit) {
+      memory_.counting = Counting::kOtherUnit;
       return Error(Errc::kInvalidRecord,
                    fmt::format("'{}' is not a time like the earlier ones; set --time-unit", cell));
     }
@@ -316,12 +317,13 @@ Result<CellValue> TimeColumn::convert_text(const std::string& cell) {
   const std::string_view zone_name = trailing_zone_name(cell);
   const std::string date = cell.substr(0, cell.size() - zone_name.size());
   const DateReadings readings = read_date(date, format, kCenturyPivot);
-  if (unit_ && order_ == DateOrder::kUnknown) {  // JSON has no sample
+  if (unit_ && memory_.order == DateOrder::kUnknown) {  // JSON has no sample
     learn_order(readings);
   }
-  const bool has_order = order_ == DateOrder::kMonthFirst || order_ == DateOrder::kDayFirst;
+  const bool has_order =
+      memory_.order == DateOrder::kMonthFirst || memory_.order == DateOrder::kDayFirst;
   const std::optional<Timestamp> time =
-      order_ == DateOrder::kMonthFirst ? readings.month_first : readings.day_first;
+      memory_.order == DateOrder::kMonthFirst ? readings.month_first : readings.day_first;
   if (!readings.is_valid()) {
     return CellValue();
   }
@@ -356,9 +358,9 @@ CellText TimeColumn::convert_iso(std::string_view cell, Cells wanted) {
   if (((has_zone && unit_) || is_normal) && !is_rare) {
     return {cell, true};
   }
-  if (wanted == Cells::kUsual && !has_zone && local_times_) {
+  if (wanted == Cells::kUsual && !has_zone && memory_.local_times) {
     // A cell with a note is converted again, and would count as two rows.
-    if (const auto instants = local_times_->instants_of(time->seconds.count());
+    if (const auto instants = memory_.local_times->instants_of(time->seconds.count());
         instants.first != instants.last) {
       return {};
     }
@@ -370,8 +372,16 @@ CellText TimeColumn::convert_usual(std::string_view cell) {
   if (pattern_) {
     return {};
   }
+  if (cell == unchanged_.view()) {
+    return {cell, true};
+  }
   CellText time = convert_iso(cell, Cells::kUsual);
-  if (time.text.empty() && counting_ != Counting::kSpreadsheetDays && !cell.starts_with('0')) {
+  if (time.text.data() == cell.data()) {
+    unchanged_.clear();
+    unchanged_.append(cell);
+  }
+  if (time.text.empty() && memory_.counting != Counting::kSpreadsheetDays &&
+      !cell.starts_with('0')) {
     const bool takes_fraction = unit_ && unit_->is_epoch && plain_decimal_size(cell) == cell.size();
     const std::int64_t count =
         whole_number(takes_fraction ? cell.substr(0, cell.find('.')) : cell).value_or(-1);

@@ -43,6 +43,16 @@ struct TimeSpelling {
 class TimeColumn {
  public:
   enum class Kind { kInstant, kLocalTime, kDate };
+  enum class DateOrder { kUnknown, kMonthFirst, kDayFirst, kMixed };
+  // What the numbers so far have counted, if a unit's time was not plausible.
+  enum class Counting { kUnknown, kOwnUnit, kOtherUnit, kSpreadsheetDays };
+  // All that earlier cells contribute to the reading of the next.
+  struct Memory {
+    std::optional<LocalTimes> local_times;  // if instants have a zone
+    DateOrder order = DateOrder::kUnknown;
+    Counting counting = Counting::kUnknown;
+    bool operator==(const Memory&) const = default;
+  };
 
   // `unit` is that of a struct's member. Without it, convert() returns no JSON for what is no time.
   TimeColumn(Kind kind, std::optional<TimeUnit> unit, TimeSpelling spelling);
@@ -51,6 +61,7 @@ class TimeColumn {
   void learn(std::span<const std::string* const> cells);
   // The next cell is that of the first row again.
   void rewind();
+  Memory& memory() { return memory_; }
   // Errors: kInvalidArgument if an option must decide, kInvalidRecord; both name the option.
   Result<CellValue> convert(const std::string& cell);
   // What convert() makes of ISO 8601 and of plausible counts of the member's unit. The text is the
@@ -58,9 +69,6 @@ class TimeColumn {
   CellText convert_usual(std::string_view cell);
 
  private:
-  enum class DateOrder { kUnknown, kMonthFirst, kDayFirst, kMixed };
-  // What the numbers so far have counted, if a unit's time was not plausible.
-  enum class Counting { kUnknown, kOwnUnit, kOtherUnit, kSpreadsheetDays };
   enum class Cells { kUsual, kAll };
   struct Count;
 
@@ -84,10 +92,9 @@ class TimeColumn {
   std::optional<internal::TimePattern> pattern_;
   // The counts of `unit_` that are read as they are: from the first, and below the second.
   std::pair<std::int64_t, std::int64_t> usual_counts_;
-  std::optional<LocalTimes> local_times_;  // if instants have a zone
   std::array<char, 16 + kClockTextBytesMax> text_{};
-  DateOrder order_ = DateOrder::kUnknown;
-  Counting counting_ = Counting::kUnknown;
+  Memory memory_;
+  TextBuffer unchanged_;  // the last time that needed no conversion; the next is often the same
 };
 
 }  // namespace weir::cli

@@ -5,8 +5,10 @@
 #include "apps/lib/main/run_files.h"
 
 #include <fmt/format.h>
+#include <oneapi/tbb/global_control.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace weir::main_program {
@@ -25,6 +27,12 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
     if (!topics.outputs.contains(entry.first) && std::ranges::none_of(sources, is_read)) {
       notices.warn(fmt::format("topic {0} is empty; to fill it, add --read {0}=FILE", entry.first));
     }
+  }
+  // With --threads, as many threads decode the files.
+  std::optional<oneapi::tbb::global_control> decoders;
+  if (settings.num_stream_threads > 1) {
+    decoders.emplace(oneapi::tbb::global_control::max_allowed_parallelism,
+                     static_cast<std::size_t>(settings.num_stream_threads));
   }
   WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
                   Scratch::create({program, !topics.outputs.empty()}));

@@ -3,6 +3,7 @@
 #include "apps/lib/input/object_splitter.h"
 #include "apps/lib/main/row_fields.h"
 
+#include <weir/runtime/json_text.h>
 #include <weir/state/internal/type_layout.h>
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
@@ -46,7 +47,12 @@ void append_json_rank(std::string& rank, const nlohmann::json& value) {
   }
 }
 
-void append_key_rank(std::string& rank, const std::string& json) {
+void append_key_rank(std::string& rank, std::string_view layout, NullableBytes bytes) {
+  if (layout == "string" && !bytes.is_null() && is_utf8(bytes.view())) {
+    cli::append_sort_field(rank += '6', bytes.view());
+    return;
+  }
+  const std::string json = bytes.is_null() ? "null" : state::value_json(layout, bytes.view());
   const std::vector<std::string_view> strings = plain_strings(json);
   if (strings.empty()) {
     const Result<nlohmann::json> key = internal::parse_json_document(json);
@@ -102,19 +108,18 @@ std::string result_rank(const internal::UserTopic& topic, const RecordView& reco
   }
   const auto layout = state::WindowedLayout::of(topic.key_layout);
   if (const auto window = layout ? layout->split(record.key.view_or_empty()) : std::nullopt) {
-    append_key_rank(rank, state::value_json(layout->key, window->key));
+    append_key_rank(rank, layout->key, window->key);
     append_signed_rank(rank, window->start);
     append_signed_rank(rank, window->end.value_or(0));
   } else {
-    append_key_rank(rank, record.key.is_null()
-                              ? "null"
-                              : state::value_json(topic.key_layout, record.key.view()));
+    append_key_rank(rank, topic.key_layout, record.key);
   }
   return rank;
 }
 
 std::string encode_result(const RecordView& record) {
   std::string row;
+  row.reserve((3 * sizeof(std::uint64_t)) + record.key.size() + record.value.size());
   append_nullable_field(row, record.key);
   append_nullable_field(row, record.value);
   append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));

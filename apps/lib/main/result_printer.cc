@@ -24,6 +24,9 @@ std::string columns_of(const std::string& json) {
   if (!json.starts_with('"') && !json.starts_with('[')) {
     return cli::escaped(json);
   }
+  if (json.starts_with('"') && json.ends_with('"') && json.find('\\') == std::string::npos) {
+    return cli::escaped(std::string_view(json).substr(1, json.size() - 2));
+  }
   std::vector<std::string> columns;
   std::ranges::transform(plain_strings(json), std::back_inserter(columns), cli::escaped);
   if (columns.empty()) {

@@ -1,5 +1,6 @@
 #include "apps/lib/main/run_files.h"
 
+#include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/replay.h"
 #include "apps/lib/main/time_cut.h"
 
@@ -35,19 +36,19 @@ std::int64_t row_in_header(const RecordView& record) {
 
 class FileJob {
  public:
-  FileJob(Trial trial, cli::Notices& notices)
-      : trial_(std::move(trial)),
+  FileJob(FilePlan plan, cli::Notices& notices)
+      : trial_(std::move(plan.trial)),
+        partitioning_(std::move(plan.partitioning)),
         notices_(notices),
-        input_(trial_.topics, trial_.options, {first_time_, 1}, notices) {}
+        input_(trial_.topics, trial_.options, {first_time_, 1}, notices,
+               partitioning_.value_or(Partitioning())) {}
 
   Result<OrderedRun> run(const std::vector<InputSource>& sources, const Selection& selection) {
     WEIR_TRY(check_selection(trial_, selection));
     WEIR_TRY(check_times_exist(selection.times));
     WEIR_TRY(input_.read(sources));
-    const std::optional<Topology> direct = with_handovers(sources);
-    WEIR_TRY(load(direct.has_value() ? 1 : partition_count()));
-    Result<OrderedRun> results =
-        process({direct.value_or(trial_.topology), trial_.options, topics_}, selection);
+    WEIR_TRY(load(partitioning_.has_value() ? partitioning_->partitions : partition_count()));
+    Result<OrderedRun> results = process(trial_, selection);
     if (!results.ok()) {
       return locate(std::move(results).error());
     }
@@ -79,18 +80,6 @@ class FileJob {
                                [](const auto& topic) { return topic.second.has_keys; });
   }
 
-  // With several threads, the readers of a repartition topic run in parallel. A dead letter holds
-  // the record that its task read.
-  std::optional<Topology> with_handovers(const std::vector<InputSource>& sources) const {
-    const AppOptions& options = trial_.options;
-    const auto keeps_order = [](const InputSource& source) { return source.file.keeps_order; };
-    if (sources.empty() || std::ranges::any_of(sources, keeps_order) ||
-        options.num_stream_threads > 1 || !options.dead_letter_topic.empty()) {
-      return std::nullopt;
-    }
-    return internal::with_handovers(trial_.topology, sources.front().file.topic, true);
-  }
-
   Status load(std::int32_t usual_partitions) {
     std::map<std::string, std::int32_t> counts = internal::copartitioned_inputs(trial_.topology);
     TransientTopics& topics = log_.admin();
@@ -102,7 +91,8 @@ class FileJob {
     // With a usual count of one, the topology asks for no other.
     const bool keeps_records =
         (usual_partitions == 1 || !has_keys()) && !topics_.has_indirect_lanes;
-    if (std::optional<Spool> records = keeps_records ? input_.take_unchanged() : std::nullopt) {
+    if (std::vector<Spool> records = keeps_records ? input_.take_unchanged() : std::vector<Spool>();
+        !records.empty()) {
       const std::string& name = input_.totals().begin()->first;
       topics.add(name, counts.at(name), std::move(records));
     }
@@ -114,7 +104,7 @@ class FileJob {
       }
       const SinkTopicInfo& topic = opened[&record.topic];
       const PartitionId partition = record.key.is_null()
-                                        ? PartitionId(0)
+                                        ? record.partition
                                         : partition_for_key(record.key.view(), topic.partitions);
       Headers headers;
       if (topics_.has_indirect_lanes) {
@@ -190,6 +180,7 @@ class FileJob {
   }
 
   const Trial trial_;
+  const std::optional<Partitioning> partitioning_;
   const internal::UserTopics& topics_ = trial_.topics;
   const cli::Notices& notices_;
   TransientLog log_;
@@ -206,7 +197,8 @@ Result<OrderedRun> run_files_in(const std::string& directory, const Topology& to
                                 const Selection& selection, cli::Notices& notices) {
   const MemoryBudget::Limit memory_limit(options.memory_max_bytes);
   WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options)));
-  return FileJob(std::move(trial), notices).run(sources, selection);
+  return FileJob(FilePlan::choose(std::move(trial), sources, selection), notices)
+      .run(sources, selection);
 }
 
 }  // namespace main_program

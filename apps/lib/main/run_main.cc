@@ -10,6 +10,7 @@
 #include "apps/lib/main/replay_command.h"
 
 #include <weir/main.h>
+#include <weir/operators/internal/service_plan.h>
 #include <weir/operators/internal/user_topics.h>
 
 #include <CLI/CLI.hpp>
@@ -100,6 +101,14 @@ int run_service(cli::StreamProgram program, const Topology& topology, CommandLin
     };
   }
   program.before_commit = flush_stdout;
+  if (jobs.empty()) {
+    // Adding the topic later stops all instances, which on a cluster are replaced one at a time.
+    const auto new_ones = options.common.is_cluster() ? internal::NewApplications::kKeepTopics
+                                                      : internal::NewApplications::kHandOver;
+    program.optimize = [new_ones](const Topology& given, const AppOptions& settings, Backend& log) {
+      return internal::plan_for_service(given, settings, log, new_ones);
+    };
+  }
   JobRunner runner(std::move(jobs), topology,
                    {!options.until_end, line.resyncs, options.partitions});
   program.jobs = &runner;

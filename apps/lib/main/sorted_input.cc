@@ -7,8 +7,6 @@
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
 
-#include <weir/state/internal/type_layout.h>
-
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -17,40 +15,19 @@
 #include <ranges>
 
 namespace weir::main_program {
-namespace {
 
 using internal::ExactTime;
 
-bool needs_probe(const internal::UserTopic& topic) {
-  return topic.value_layout != "string" || topic.has_payload_time || topic.has_own_time_function;
-}
-
-bool has_converted_part(const state::TypeLayout& type) {
-  // `version` also holds the arguments of a type that is nested too deeply to tell.
-  return type.is("any", 0) || type.version.find('<') != std::string_view::npos ||
-         std::ranges::any_of(type.arguments, has_converted_part);
-}
-
-// Whether it is JSON without a member that the program converts.
-bool is_described(std::string_view layout) {
-  const state::TypeLayout type = state::take_layout(layout);
-  return type.is("json", 1) && !has_converted_part(type);
-}
-
-NullableBytes key_of(const InputLine& line) {
-  return line.key ? NullableBytes(*line.key) : NullableBytes();
-}
-
-}  // namespace
-
 SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
-                         Timestamps timestamps, cli::Notices& notices)
+                         Timestamps timestamps, cli::Notices& notices, Partitioning partitioning)
     : topics_(std::move(topics)),
       policies_(error_policies_of(options)),
       serdes_{options.schema_registry, options.serde_settings},
       timestamps_(timestamps),
       threads_(static_cast<std::size_t>(std::max<std::int64_t>(options.num_stream_threads, 1))),
-      notices_(notices) {}
+      notices_(notices),
+      partitioning_(std::move(partitioning)),
+      records_(static_cast<std::size_t>(partitioning_.partitions), Spool()) {}
 
 Status SortedInput::read(const std::vector<InputSource>& sources) {
   for (const auto& [file, key_member] : sources) {
@@ -88,69 +65,28 @@ Status SortedInput::read_source(const InputSource& source) {
   const auto& [name, topic] = *topics_.inputs.find(source.file.topic);
   const cli::RecordType type{topic.value_layout, source.key_member, topic.key_layout};
   const Target target{name, totals_[name], topic.has_payload_time, source.file.keeps_order};
-  topics_at_[records_.end()] = &name;
-  const auto take = [&](const InputLine& line, std::string_view value) -> Status {
-    ++target.totals.lines;
-    Status added = line.problem.ok() ? add(target, line, value) : line.problem;
-    const bool is_of_line =
-        !added.ok() && added.error().code() != Errc::kIo && added.error().code() != Errc::kNoSpace;
-    return is_of_line ? skip(added.error(), line.line) : added;
-  };
-  LineBatches batches(decoder(source.file), take, concurrency(source));
-  const cli::TakeValue queue = [&](const Result<std::string_view>& value, std::uint64_t line) {
-    if (!value.ok()) {
-      return batches.add({.line = line, .problem = value.error()}, {});
+  topics_at_[records_.front().end()] = &name;
+  RowDecoder decoder({source, topic, serdes_, partitioning_, threads_});
+  const cli::Decoding decoding = decoder.decoding([&](std::span<InputLine> lines) -> Status {
+    target.totals.lines += lines.size();
+    for (InputLine& line : lines) {
+      if (Status added = add(target, decoder, line); !added.ok()) {
+        const Errc code = added.error().code();
+        WEIR_TRY(code == Errc::kIo || code == Errc::kNoSpace ? std::move(added)
+                                                             : skip(added.error(), line.line));
+      }
     }
-    note_origin(line);
-    return batches.add({.line = line, .number = count_++}, *value);
-  };
+    return {};
+  });
   WEIR_TRY_ASSIGN(
       const std::vector<std::string> paths,
       paths_.try_emplace(name, notices_).first->second.add(source.file.path, source.file.format));
   for (const std::string& path : paths) {
     files_.push_back(path == "-" ? "stdin" : cli::escaped(path));
     previous_time_ = {};
-    Status read = cli::read_file_records(path, type, source.file.format, notices_, queue);
-    // These lines precede that of the reader's error.
-    WEIR_TRY(cli::as_rejected_input(batches.finish()));
-    WEIR_TRY(std::move(read));
+    WEIR_TRY(cli::read_file_records(path, type, source.file.format, notices_, decoding));
   }
   return {};
-}
-
-Timestamp SortedInput::timestamp_of(const InputLine& line) const {
-  return timestamps_.first_timestamp + (line.number * timestamps_.step_ms);
-}
-
-LineBatches::Decode SortedInput::decoder(const FileInput& file) const {
-  const internal::UserTopic& topic = topics_.inputs.at(file.topic);
-  return [this, &file, probe = needs_probe(topic) ? topic.probe : nullptr,
-          partition = TopicPartition{file.topic, PartitionId(0)}](InputLine& line,
-                                                                  std::string_view value) {
-    if (file.key_of) {
-      Result<std::optional<std::string>> key = file.key_of(value);
-      if (!key.ok()) {
-        line.problem = std::move(key).error();
-        return;
-      }
-      line.key = *std::move(key);
-    }
-    const RecordView record{key_of(line), value, Offset(line.number), timestamp_of(line), {}};
-    line.time = probe ? probe(record, partition, &serdes_) : ExactTime{record.timestamp};
-  };
-}
-
-// A function of the program may carry state from line to line, such as a year.
-std::size_t SortedInput::concurrency(const InputSource& source) const {
-  constexpr std::size_t kBatchesMax = 8;  // more than one reader can fill
-  const internal::UserTopic& topic = topics_.inputs.at(source.file.topic);
-  if (topic.has_own_time_function || (source.file.key_of && source.key_member.empty())) {
-    return 1;
-  }
-  if (!needs_probe(topic)) {
-    return 0;
-  }
-  return is_described(topic.value_layout) ? kBatchesMax : std::min(threads_, kBatchesMax);
 }
 
 Status SortedInput::skip(const Error& problem, std::uint64_t line) {
@@ -171,45 +107,52 @@ Status SortedInput::skip(const Error& problem, std::uint64_t line) {
 
 // A record that the error policies let pass stays after its predecessor. The application skips it,
 // counts it and writes its dead letter.
-Result<ExactTime> SortedInput::time_of(const Target& target, const Result<ExactTime>& time) {
-  target.totals.readable +=
-      time.ok() && (time->timestamp >= 0 || policies_.invalid_timestamp != InvalidTimestamp::kSkip)
-          ? 1U
-          : 0U;
-  if (!time.ok() && internal::is_skipped_line(time.error())) {
+Status SortedInput::follow_time(const Target& target, const InputLine& line) {
+  const Status& read = line.time_error;
+  target.totals.readable += read.ok() && (line.time.timestamp >= 0 ||
+                                          policies_.invalid_timestamp != InvalidTimestamp::kSkip)
+                                ? 1U
+                                : 0U;
+  if (!read.ok() && internal::is_skipped_line(read.error())) {
     ++target.totals.irrelevant;
-  } else if (!time.ok() && time.error().code() == Errc::kHandlerThrew) {
+  } else if (!read.ok() && read.error().code() == Errc::kHandlerThrew) {
     if (policies_.processing == ErrorResponse::kFail) {
       return Error(Errc::kHandlerThrew,
                    fmt::format("the timestamp function failed: {}; to skip such records, pass "
                                "--config processing.exception.handler=continue",
-                               time.error().message()));
+                               read.error().message()));
     }
-  } else if (!time.ok()) {
+  } else if (!read.ok()) {
     const bool becomes_dead_letter = policies_.deserialization == ErrorResponse::kContinue &&
                                      !policies_.dead_letter_topic.empty();
-    WEIR_TRY(becomes_dead_letter ? Status() : time.status());
-  } else if (time->timestamp < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
+    WEIR_TRY(becomes_dead_letter ? Status() : read);
+  } else if (line.time.timestamp < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
     return Error(Errc::kInvalidTimestamp,
                  "its event time is before 1970, which a record's timestamp cannot be; read it "
                  "as an ordinary member, or skip such records with --config "
                  "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp");
-  } else if (time->timestamp >= 0 && target.has_payload_time) {
-    target.totals.earliest = std::min(target.totals.earliest, time->timestamp);
-    target.totals.latest = std::max(target.totals.latest, time->timestamp);
-    previous_time_ = *time;
+  } else if (line.time.timestamp >= 0 && target.has_payload_time) {
+    target.totals.earliest = std::min(target.totals.earliest, line.time.timestamp);
+    target.totals.latest = std::max(target.totals.latest, line.time.timestamp);
+    previous_time_ = line.time;
   }
-  return previous_time_;
+  return {};
 }
 
-Status SortedInput::add(const Target& target, const InputLine& line, std::string_view value) {
-  WEIR_TRY_ASSIGN(const ExactTime event_time, time_of(target, line.time));
+Status SortedInput::add(const Target& target, RowDecoder& decoder, InputLine& line) {
+  const Timestamp timestamp = timestamps_.first_timestamp + (count_ * timestamps_.step_ms);
+  if (line.problem.ok()) {
+    note_origin(line.line);
+    decoder.finish(line, Offset(count_++), timestamp);
+  }
+  WEIR_TRY(std::move(line.problem));
+  WEIR_TRY(follow_time(target, line));
   ++target.totals.records;
-  target.totals.bytes += value.size();
-  target.totals.has_keys = target.totals.has_keys || line.key.has_value();
-  const ExactTime time = target.keeps_order ? ExactTime() : event_time;
+  target.totals.bytes += line.value.size();
+  target.totals.has_keys = target.totals.has_keys || !line.key.is_null();
+  const ExactTime time = target.keeps_order ? ExactTime() : previous_time_;
   is_sorted_ = is_sorted_ && time >= std::exchange(latest_time_, time);
-  return records_.append({key_of(line), value, timestamp_of(line), {}}, time);
+  return records_[line.partition].append({line.key, line.value, timestamp, {}}, time);
 }
 
 // An error policy is meant for some bad lines, not for a wrong format.
@@ -289,13 +232,12 @@ std::string SortedInput::origin_of(std::int64_t number) const {
                      origin.line + static_cast<std::uint64_t>(number - first));
 }
 
-std::optional<Spool> SortedInput::take_unchanged() {
-  return is_sorted_ && totals_.size() == 1 ? std::optional(std::exchange(records_, Spool()))
-                                           : std::nullopt;
+std::vector<Spool> SortedInput::take_unchanged() {
+  return is_sorted_ && totals_.size() == 1 ? std::exchange(records_, {}) : std::vector<Spool>();
 }
 
-Status SortedInput::drain_as_written(const Visitor& visit) {
-  Spool records = std::exchange(records_, Spool());
+Status SortedInput::drain_as_written(PartitionId partition, const Visitor& visit) {
+  Spool records = std::exchange(records_[static_cast<std::size_t>(partition.value())], Spool());
   for (Offset offset(0); offset < records.end(); records.drop_before(offset)) {
     RecordBlock block;
     std::vector<ExactTime> times;
@@ -303,7 +245,8 @@ Status SortedInput::drain_as_written(const Visitor& visit) {
     for (std::size_t i = 0; i < times.size(); ++i) {
       const RecordView& record = block.records[i];
       const std::string& topic = *std::prev(topics_at_.upper_bound(record.offset))->second;
-      WEIR_TRY(visit({topic, record.key, record.value.view(), record.timestamp, times[i]}));
+      WEIR_TRY(
+          visit({topic, record.key, record.value.view(), record.timestamp, times[i], partition}));
     }
     offset = block.next_offset;
   }
@@ -311,13 +254,18 @@ Status SortedInput::drain_as_written(const Visitor& visit) {
 }
 
 Status SortedInput::drain(const Visitor& visit) {
-  if (is_sorted_) {
-    return drain_as_written(visit);
+  for (std::int32_t i = 0; i < std::ssize(records_); ++i) {
+    WEIR_TRY(is_sorted_ ? drain_as_written(PartitionId(i), visit)
+                        : drain_sorted(PartitionId(i), visit));
   }
+  return {};
+}
+
+Status SortedInput::drain_sorted(PartitionId partition, const Visitor& visit) {
   cli::SortedRows rows;
   std::string row;
   std::uint64_t offset = 0;
-  WEIR_TRY(drain_as_written([&](const Record& record) {
+  WEIR_TRY(drain_as_written(partition, [&](const Record& record) {
     // The row begins with its rank: the time and the offset.
     row.clear();
     append_signed_rank(row, record.event_time.timestamp);
@@ -335,8 +283,8 @@ Status SortedInput::drain(const Visitor& visit) {
     const Offset from(static_cast<std::int64_t>(take_unsigned(sorted)));
     const auto timestamp = static_cast<Timestamp>(take_unsigned(sorted));
     const NullableBytes key = take_nullable_field(sorted);
-    visited = visit(
-        {*std::prev(topics_at_.upper_bound(from))->second, key, sorted, timestamp, event_time});
+    visited = visit({*std::prev(topics_at_.upper_bound(from))->second, key, sorted, timestamp,
+                     event_time, partition});
     return visited.ok();
   }));
   return visited;

@@ -2,7 +2,7 @@
 
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/notices.h"
-#include "apps/lib/main/line_batches.h"
+#include "apps/lib/main/row_decoder.h"
 #include "apps/lib/main/spool.h"
 
 #include <weir/main.h>
@@ -17,20 +17,14 @@
 
 namespace weir::main_program {
 
-// A FileInput of run_main() or run_files().
-struct InputSource {
-  FileInput file;
-  std::string key_member = {};  // what `file.key_of` reads, if that is known
-};
-
 // Reads files into records of a topology's input topics, checks them with the topology's serdes and
 // timestamp functions, and sorts them stably by event time. Records of topics without payload time
 // come first, in the order of their files.
 //
 // Bounds:    those of Spool and cli::SortedRows, and an entry for each run of records on consecutive
 //            lines, up to kOriginsMax.
-// Threading: confined to its owner, which keeps the references alive. The program's own serdes
-//            run on at most num.stream.threads threads at once, and its other functions in turn.
+// Threading: confined to its owner, which keeps the references alive. See RowDecoder for the
+//            program's functions.
 class SortedInput {
  public:
   struct Record {
@@ -39,6 +33,7 @@ class SortedInput {
     ByteView value;
     Timestamp timestamp = kNoTimestamp;
     internal::ExactTime event_time = {};  // by which it was sorted, if it has one
+    PartitionId partition{0};             // by the Partitioning
   };
 
   // A record's timestamp is `first_timestamp` plus `step_ms` times its number in the files.
@@ -47,8 +42,9 @@ class SortedInput {
     std::int64_t step_ms = 0;
   };
 
+  // With a Partitioning, there is one topic, and each of its partitions is sorted by itself.
   SortedInput(internal::UserTopics topics, const AppOptions& options, Timestamps timestamps,
-              cli::Notices& notices);
+              cli::Notices& notices, Partitioning partitioning = {});
 
   // Errors: kInvalidArgument (a topic or an option), kInvalidRecord with the file and the line,
   // unless the error policies skip such records, kNotFound, kIo.
@@ -56,8 +52,9 @@ class SortedInput {
   using Visitor = std::function<Status(const Record&)>;
   // Visits the records and forgets them. Errors: those of `visit`, kIo.
   Status drain(const Visitor& visit);
-  // Instead of drain(), if the records are of one topic and were in order already.
-  std::optional<Spool> take_unchanged();
+  // Instead of drain(), if the records are of one topic and were in order already: its first
+  // partitions. Otherwise, it returns none.
+  std::vector<Spool> take_unchanged();
 
   struct Totals {
     std::uint64_t records = 0;
@@ -90,14 +87,11 @@ class SortedInput {
   };
 
   Status read_source(const InputSource& source);
-  Timestamp timestamp_of(const InputLine& line) const;
-  LineBatches::Decode decoder(const FileInput& file) const;
-  std::size_t concurrency(const InputSource& source) const;
-  Status add(const Target& target, const InputLine& line, std::string_view value);
+  Status add(const Target& target, RowDecoder& decoder, InputLine& line);
   Status skip(const Error& problem, std::uint64_t line);
-  Result<internal::ExactTime> time_of(const Target& target,
-                                      const Result<internal::ExactTime>& time);
-  Status drain_as_written(const Visitor& visit);
+  Status follow_time(const Target& target, const InputLine& line);
+  Status drain_as_written(PartitionId partition, const Visitor& visit);
+  Status drain_sorted(PartitionId partition, const Visitor& visit);
   void note_origin(std::uint64_t line);
   Status check_readable(const std::string& topic) const;
   Status check_times(const std::string& topic, const FileFormat& format) const;
@@ -108,7 +102,8 @@ class SortedInput {
   const Timestamps timestamps_;
   const std::size_t threads_;
   cli::Notices& notices_;
-  Spool records_;                                   // in the order of the files
+  const Partitioning partitioning_;
+  std::vector<Spool> records_;                      // by partition, in the order of the files
   std::map<Offset, const std::string*> topics_at_;  // by the offset of the first record
   std::map<std::string, Totals> totals_;
   std::map<std::string, cli::InputPaths> paths_;  // by topic

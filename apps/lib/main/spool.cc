@@ -12,12 +12,16 @@ namespace {
 constexpr std::size_t kSpoolChunkBytes = 64U << 10U;
 constexpr std::uint32_t kNullSize = UINT32_MAX;
 
-// The key, the value and the headers follow it.
+// Followed by SpooledExtras if it has them, and by the key, the headers and the value.
 struct SpooledHead {
   Timestamp timestamp = 0;
-  internal::ExactTime event_time;
-  std::uint32_t key_size = 0;
+  Timestamp event_time = 0;
   std::uint32_t value_size = 0;
+  std::uint32_t nanos : 31 = 0;  // of the event time
+  bool has_extras : 1 = false;
+};
+struct SpooledExtras {
+  std::uint32_t key_size = kNullSize;
   std::uint32_t headers_size = 0;
   std::uint32_t header_count = 0;
 };
@@ -35,13 +39,12 @@ NullableBytes take_spooled(const char*& at, std::uint32_t size) {
 
 Status Spool::append(const RecordRef& record, internal::ExactTime event_time) {
   const ByteView headers = record.headers.encoded();
-  const SpooledHead head{record.timestamp,
-                         event_time,
-                         spooled_size(record.key),
-                         spooled_size(record.value),
-                         static_cast<std::uint32_t>(headers.size()),
-                         record.headers.count()};
-  const std::size_t size = sizeof(head) + record.key.size() + record.value.size() + headers.size();
+  const SpooledHead head{record.timestamp, event_time.timestamp, spooled_size(record.value),
+                         static_cast<std::uint32_t>(event_time.nanos) & unsigned{INT32_MAX},
+                         !record.key.is_null() || !headers.empty()};
+  const std::size_t size =
+      sizeof(head) + record.value.size() +
+      (head.has_extras ? sizeof(SpooledExtras) + record.key.size() + headers.size() : 0);
   if (tail_bytes_ + size > tail_.size()) {
     WEIR_TRY(tail_bytes_ + size > kSpoolChunkBytes ? seal() : Status());
     tail_.resize(std::max(size, std::min(2 * (tail_bytes_ + size), kSpoolChunkBytes)));
@@ -49,9 +52,14 @@ Status Spool::append(const RecordRef& record, internal::ExactTime event_time) {
   char* at = &tail_[std::exchange(tail_bytes_, tail_bytes_ + size)];
   std::memcpy(at, &head, sizeof(head));
   at += sizeof(head);
-  for (const ByteView field : {record.key.view_or_empty(), record.value.view_or_empty(), headers}) {
-    at += field.copy(at, field.size());
+  if (head.has_extras) {
+    const SpooledExtras extras{spooled_size(record.key), static_cast<std::uint32_t>(headers.size()),
+                               record.headers.count()};
+    std::memcpy(std::exchange(at, at + sizeof(extras)), &extras, sizeof(extras));
+    at += record.key.view_or_empty().copy(at, record.key.size());
+    at += headers.copy(at, headers.size());
   }
+  record.value.view_or_empty().copy(at, record.value.size());
   ++end_;
   return {};
 }
@@ -101,13 +109,17 @@ Result<std::size_t> Spool::read(Offset from, RecordBlock& block,
   for (std::int64_t offset = chunk.first; offset < chunk.end; ++offset) {
     SpooledHead head{};
     std::memcpy(&head, std::exchange(at, at + sizeof(head)), sizeof(head));
-    const NullableBytes key = take_spooled(at, head.key_size);
+    SpooledExtras extras;
+    if (head.has_extras) {
+      std::memcpy(&extras, std::exchange(at, at + sizeof(extras)), sizeof(extras));
+    }
+    const NullableBytes key = take_spooled(at, extras.key_size);
+    const HeadersView headers(take_spooled(at, extras.headers_size).view(), extras.header_count);
     const NullableBytes value = take_spooled(at, head.value_size);
-    const HeadersView headers(take_spooled(at, head.headers_size).view(), head.header_count);
     if (offset >= from.value()) {
-      block.records.push_back({key, value, Offset(offset), head.timestamp, headers});
+      block.records.emplace_back() = {key, value, Offset(offset), head.timestamp, headers};
       if (event_times != nullptr) {
-        event_times->push_back(head.event_time);
+        event_times->push_back({head.event_time, static_cast<std::int32_t>(head.nanos)});
       }
     }
   }

@@ -1,5 +1,6 @@
 #include "apps/lib/main/transient_topics.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::main_program {
@@ -38,12 +39,10 @@ TransientTopics::Topic& TransientTopics::insert(const TopicSpec& spec) {
 }
 
 void TransientTopics::add(const std::string& name, std::int32_t partitions,
-                          std::optional<Spool> records) {
+                          std::vector<Spool> records) {
   const MutexLock lock(mutex);
   Topic& topic = topics_.contains(name) ? topics_[name] : insert({name, partitions, {}});
-  if (records.has_value()) {
-    topic.partitions.front() = *std::move(records);
-  }
+  std::ranges::move(records, topic.partitions.begin());
 }
 
 void TransientTopics::create_on_write() {

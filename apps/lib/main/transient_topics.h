@@ -38,8 +38,8 @@ class TransientTopics final : public Admin {
   Topic* find(const std::string& name) WEIR_REQUIRES(mutex);
   Result<Spool*> partition(const TopicPartition& partition) WEIR_REQUIRES(mutex);
 
-  // Creates a topic of the program, unless it exists. `records` become its first partition.
-  void add(const std::string& name, std::int32_t partitions, std::optional<Spool> records = {});
+  // Creates a topic of the program, unless it exists. `records` become its first partitions.
+  void add(const std::string& name, std::int32_t partitions, std::vector<Spool> records = {});
   // From now on, a sink creates the topics that it opens.
   void create_on_write();
   std::vector<std::string> created_on_write();

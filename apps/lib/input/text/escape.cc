@@ -2,6 +2,7 @@
 
 #include <weir/runtime/json_text.h>
 
+#include <algorithm>
 #include <bit>
 
 namespace weir::cli {
@@ -44,8 +45,9 @@ std::string escape_sequence(unsigned char byte) {
 }  // namespace
 
 std::string escaped(std::string_view text) {
-  std::string result;
-  result.reserve(text.size());
+  std::string result(
+      text.begin(), std::ranges::find_if(text, [](char byte) { return byte < ' ' || byte > '~'; }));
+  text.remove_prefix(result.size());
   while (!text.empty()) {
     if (const std::size_t size = printable_size(text); size > 0) {
       result += text.substr(0, size);

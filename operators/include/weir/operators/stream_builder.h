@@ -228,10 +228,11 @@ class StreamBuilder {
     for (const Topic<K, V>& topic : topics) {
       names.emplace_back(topic.name);
     }
-    return {{plan_, plan_->add_source({std::move(names), internal::type_info<K>(),
-                                       internal::type_info<V>(), std::move(source),
-                                       internal::kHasContextSerde<K>,
-                                       internal::topic_types<K, V>().layout, std::move(probe)})},
+    return {{plan_,
+             plan_->add_source({std::move(names), internal::type_info<K>(),
+                                internal::type_info<V>(), std::move(source),
+                                internal::kHasContextSerde<K>, internal::topic_types<K, V>().layout,
+                                std::move(probe), internal::row_type<V>()})},
             internal::kHasContextSerde<K>};
   }
   template <class K, class V>

@@ -94,6 +94,11 @@ struct JsonSerde {
   }
 
   /// @cond INTERNAL
+  static const internal::JsonShape& json_shape()
+    requires(internal::has_described_struct<T>())
+  {
+    return internal::json_shape_of<T>();
+  }
   static std::string_view member_name(T& value, const void* address)
     requires(internal::has_described_struct<T>())
   {

@@ -453,6 +453,7 @@ struct SourceInput {
   bool is_internal = false;
   bool is_only_counted = false;
   TimestampExtractor extractor = {};
+  bool has_packed_rows = false;
 };
 
 // The untyped half of a source: gets runs of records of one partition.
@@ -532,6 +533,9 @@ struct NodeSlot {
   const Plan* plan = nullptr;
 };
 
+// Appends the bytes of the key that a value gets. Returns false if that key is null.
+using KeyWriter = std::function<bool(const void* value, std::string& key)>;
+
 // Makes one node of a task. Immutable; shared by all tasks.
 class NodeFactory {
  public:
@@ -550,6 +554,8 @@ class NodeFactory {
   }
   // Of a source; empty if records keep their timestamps.
   virtual TimestampExtractor timestamp_extractor() const { return {}; }
+  // Of a node that selects a key; empty if that needs a function or a serde of the program.
+  virtual KeyWriter member_key() const { return {}; }
 };
 
 using FactoryPtr = std::shared_ptr<const NodeFactory>;

@@ -45,7 +45,8 @@ class HandoverNode final : public EmittingNode<K, V>, public Receiver<K, V> {
       return;
     }
     const SourceValue& source = site_.task.source_value();
-    const bool is_decoded = source.object == &value && source.type == &kTypeTag<V>;
+    const bool is_decoded = source.object == &value &&
+                            (source.type == &kTypeTag<V> || source.type == &kTypeTag<Unpacked<V>>);
     const K* const read_key = reread(*key, key_, "key", flow);
     const V* const read_value =
         read_key == nullptr || is_decoded || readers_ != HandoverReaders::kAny

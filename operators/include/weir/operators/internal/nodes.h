@@ -236,13 +236,34 @@ class FlatMapNode final : public FunctionNode<FlatMapNode<K, V, F>, K, V, FlatMa
 template <class K, class V, class F>
 class SelectKeyNode final
     : public FunctionNode<SelectKeyNode<K, V, F>, K, V, Owned<ResultOf<F, K, V>>, V, F> {
+  using NewKey = Owned<ResultOf<F, K, V>>;
+  static constexpr bool kIsMember =
+      std::is_member_object_pointer_v<F> && requires(F member, const V& value) {
+        { value.*member } -> std::same_as<const NewKey&>;
+      };
+
  public:
   using FunctionNode<SelectKeyNode<K, V, F>, K, V, Owned<ResultOf<F, K, V>>, V, F>::FunctionNode;
 
   void apply(const K* key, const V& value, Flow& flow) {
-    const Owned<ResultOf<F, K, V>> new_key(this->call_function(key, value, flow));
+    if constexpr (kIsMember) {
+      forward(this->call_function(key, value, flow), value, flow);
+    } else {
+      forward(NewKey(this->call_function(key, value, flow)), value, flow);
+    }
+  }
+  static KeyWriter member_key(const F& member)
+    requires(kIsMember && kIsCheapToDecode<NewKey> && NullableSerdeable<NewKey>)
+  {
+    return [member](const void* value, std::string& key) {
+      return append_bytes(std::invoke(member, *static_cast<const V*>(value)), key);
+    };
+  }
+
+ private:
+  void forward(const NewKey& key, const V& value, Flow& flow) {
     const NewKeyScope scope(flow);
-    this->emitter_.forward(&new_key, value, flow);
+    this->emitter_.forward(&key, value, flow);
   }
 };
 
@@ -334,6 +355,13 @@ class FunctionFactory final : public NodeFactory {
         },
         arguments_);
     return wire<K, V>(slot, wiring, std::move(node));
+  }
+  KeyWriter member_key() const override {
+    if constexpr (requires(const Arguments&... arguments) { NodeType::member_key(arguments...); }) {
+      return NodeType::member_key(std::get<0>(arguments_));
+    } else {
+      return {};
+    }
   }
 
  private:

@@ -4,6 +4,7 @@
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/store_handles.h>
 #include <weir/runtime/result.h>
+#include <weir/state/internal/packed_row.h>
 
 #include <cstdint>
 #include <functional>
@@ -121,6 +122,7 @@ struct SourceDeclaration {
   bool has_context_keys = false;
   RecordLayout layout = {};
   RecordProbe probe = {};
+  RowType row_type = {};
 };
 
 // The serdes whose bytes in a user's topic differ from those in a store, as by a schema id. The

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/nodes.h>
+#include <weir/state/internal/packed_row.h>
 
 #include <algorithm>
 #include <memory>
@@ -38,6 +39,24 @@ bool can_omit_value() {
 bool refuse_omitted_values(std::span<const RecordView> records, TaskContext& task,
                            std::size_t& progress);
 
+template <class T>
+concept DescribedRow = !kIsOptional<T> && ReadsInPlace<T> && !ContextSerdeable<T> &&
+                       requires { Serde<T>::json_shape(); };
+
+template <class T>
+RowType row_type() {
+  if constexpr (DescribedRow<T>) {
+    return {&Serde<T>::json_shape(), []() -> void* { return new T{}; },
+            [](void* row) { std::default_delete<T>()(static_cast<T*>(row)); }};
+  } else {
+    return {};
+  }
+}
+
+// The type of a SourceValue that was unpacked, and so has no bytes of its serde.
+template <class T>
+struct Unpacked {};
+
 // A key or value of an input. It is reused, so that strings keep their buffers.
 template <class T>
 class SourceField {
@@ -50,6 +69,9 @@ class SourceField {
       }
     }
     return reread_field(bytes.view(), field_, context);
+  }
+  void unpack(ByteView bytes) {
+    unpack_row(bytes, Serde<T>::json_shape(), field_.has_value() ? &*field_ : &field_.emplace(T{}));
   }
   void assign(PlainOf<T> value) { field_.emplace(std::move(value)); }
   // For a value that nothing reads.
@@ -80,6 +102,7 @@ class SourceReader : public SourceEntry {
       : site_(site),
         emitter_(emitter),
         contexts_(site.task.serdes()),
+        has_packed_rows_(input.has_packed_rows),
         is_only_counted_(input.is_only_counted),
         refuses_omitted_(input.is_internal && !is_only_counted_ && can_omit_value<PlainOf<V>>()) {
     if (!input.is_internal) {
@@ -104,15 +127,23 @@ class SourceReader : public SourceEntry {
   }
 
  protected:
-  // Bytes with a registry's framing must not reach a store.
+  // Packed rows, and bytes with a registry's framing, must not reach a store.
   RawReceiver* raw_receiver() const {
-    return key_context_ == nullptr && value_context_ == nullptr ? emitter_.raw() : nullptr;
+    return key_context_ == nullptr && value_context_ == nullptr && !has_packed_rows_
+               ? emitter_.raw()
+               : nullptr;
   }
   const EmitterBase& emitter() const { return emitter_; }
   Status read_key(const RecordView& record) {
     return key_.read(record.key, with_headers(key_context_, record.headers));
   }
   Status read_value(const RecordView& record, SourceField<V>& value) {
+    if constexpr (DescribedRow<V>) {
+      if (has_packed_rows_) {
+        value.unpack(record.value.view());
+        return {};
+      }
+    }
     if constexpr (DeclaresNeverEmpty<PlainOf<V>>) {
       if (is_only_counted_) {
         value.assume(record.value);
@@ -142,7 +173,9 @@ class SourceReader : public SourceEntry {
       }
       value = &value_;
     }
-    if (value_context_ == nullptr) {
+    if (has_packed_rows_) {
+      site_.task.set_source_value({&value->get(), &kTypeTag<Unpacked<V>>, {}});
+    } else if (value_context_ == nullptr) {
       site_.task.set_source_value({&value->get(), &kTypeTag<V>, record.value});
     }
     emitter_.forward(has_key ? &key_.get() : nullptr, value->get(), flow);
@@ -157,6 +190,7 @@ class SourceReader : public SourceEntry {
   SerdeContexts contexts_;
   SerdeContext* key_context_ = nullptr;
   SerdeContext* value_context_ = nullptr;
+  bool has_packed_rows_;
   bool is_only_counted_;
   bool refuses_omitted_;
 };

@@ -24,6 +24,9 @@ struct UserTopic {
   ContextSerdes context_serdes = {};   // of an output
   bool has_timed_tombstones = false;   // the probe also takes a null value
   std::string time_user = {};          // an operator that needs the event times of an input, if any
+  RowType row_type = {};               // of an input
+  TimestampExtractor time_member = {};  // takes such a row; empty if the time is no member
+  bool has_packed_rows = false;
 };
 
 // The topics that a topology names, without its internal ones, and what a run on files must know.
@@ -38,6 +41,7 @@ struct UserTopics {
   std::string time_zone;                  // of a calendar window; empty if there is none
   std::vector<std::string> timer_stores;  // those of the program's own timers
   bool has_lanes = false;
+  bool reads_own_topics = false;    // a repartition topic or an output
   bool has_indirect_lanes = false;  // some lanes read a topic that the topology writes
 };
 
@@ -57,5 +61,18 @@ std::map<std::string, std::int32_t> copartitioned_inputs(const Topology& topolog
 // Unless `is_sorted`, it requires that no error policy skips records.
 std::optional<Topology> with_handovers(const Topology& topology, const std::string& input,
                                        bool is_sorted);
+
+// A topology for an input that is sorted by time, and partitioned by the key of `key_of`.
+struct KeyedInput {
+  Topology topology;
+  KeyWriter key_of;
+};
+// Like with_handovers(), for any number of partitions. Returns nullopt unless the topology begins by
+// grouping `input` by a member, and no result depends on the order between those keys.
+std::optional<KeyedInput> with_keyed_input(const Topology& topology, const std::string& input);
+
+// A copy whose source of `input` takes packed rows, unless something needs their text.
+// Requires: there is no dead-letter topic.
+Topology with_packed_rows(const Topology& topology, const std::string& input);
 
 }  // namespace weir::internal

@@ -1,0 +1,78 @@
+#include "operators/plan/plan.h"
+
+#include <weir/operators/internal/user_topics.h>
+
+#include <algorithm>
+#include <memory>
+
+namespace weir::internal {
+namespace {
+
+// Lanes have their own reader, and a repartition passes an unchanged value on as it was read.
+// NOLINTNEXTLINE(misc-no-recursion): a plan has no cycle.
+bool passes_text_on(const Plan& plan, const PlanNode& node) {
+  return std::ranges::any_of(node.children, [&](NodeId id) {
+    const PlanNode& child = plan.nodes[id];
+    return child.kind == NodeKind::kLanes || child.is_internal ||
+           (child.stores.empty() && passes_text_on(plan, child));
+  });
+}
+
+// Directly behind a source, a table takes the bytes of its rows.
+bool may_store_text(const Plan& plan, const PlanNode& source) {
+  return std::ranges::any_of(source.children, [&](NodeId id) {
+    const std::vector<std::string>& stores = plan.nodes[id].stores;
+    return !stores.empty() && plan.store(stores.front()).layout.value == source.layout.value &&
+           plan.nodes[id].join_inputs.empty();
+  });
+}
+
+// As RecordProbe. Each copy has a row of its own.
+class PackedProbe {
+ public:
+  explicit PackedProbe(const PlanNode& source)
+      : type_(source.row_type), time_(source.factory->timestamp_extractor()) {}
+
+  Result<ExactTime> operator()(const RecordView& record, const TopicPartition& /*partition*/,
+                               const SerdeEnvironment* /*serdes*/) {
+    if (row_.use_count() != 1) {
+      row_.reset(type_.create(), type_.destroy);
+    }
+    unpack_row(record.value.view(), *type_.shape, row_.get());
+    try {
+      return time_ ? time_.time_of(nullptr, row_.get(), {}) : ExactTime{record.timestamp};
+    } catch (...) {
+      return current_function_error();
+    }
+  }
+
+ private:
+  RowType type_;
+  TimestampExtractor time_;
+  std::shared_ptr<void> row_;
+};
+
+}  // namespace
+
+Topology with_packed_rows(const Topology& topology, const std::string& input) {
+  auto plan = std::make_shared<Plan>(topology.plan());
+  const auto uses_input = [&input](const PlanNode& node) {
+    return std::ranges::count(node.topics, input) > 0 ||
+           (node.kind == NodeKind::kSink && node.topics.empty());
+  };
+  if (std::ranges::count_if(plan->nodes, uses_input) != 1 ||
+      std::ranges::count(plan->global_tables, input, &PlanGlobalTable::topic) > 0) {
+    return topology;
+  }
+  PlanNode& source = *std::ranges::find_if(plan->nodes, uses_input);
+  if (source.topics.size() != 1 || source.row_type.shape == nullptr ||
+      !can_pack(*source.row_type.shape) || source.factory->timestamp_extractor().takes_key ||
+      passes_text_on(*plan, source) || may_store_text(*plan, source)) {
+    return topology;
+  }
+  source.has_packed_rows = true;
+  source.probe = PackedProbe(source);
+  return Topology(std::move(plan));
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,15 @@
+#pragma once
+
+#include <weir/operators/app.h>
+
+namespace weir::internal {
+
+enum class NewApplications : bool { kKeepTopics, kHandOver };
+
+// The topology with handovers, if the application has a single input task and has never stored those
+// repartitions. Otherwise it returns `topology`, whose start then adds the topics (docs/adr/0069).
+// Errors: an outage of the log.
+Result<Topology> plan_for_service(const Topology& topology, const AppOptions& options, Backend& log,
+                                  NewApplications new_ones);
+
+}  // namespace weir::internal

@@ -1,0 +1,63 @@
+"""An application with a single input task stores no repartition, until it needs one."""
+import subprocess
+
+from main_test import json_lines, maxima, readings
+from support import TIMEOUT, Case, log_bytes, wait_until
+
+ROWS = readings(3000)
+SKIPPING = ("--config", "deserialization.exception.handler=continue")
+
+
+class SingleTask(Case):
+    def setUp(self):
+        super().setUp()
+        self.weir("topic", "create", "readings")
+
+    def process(self, rows, *options):
+        self.weir("produce", "readings", "--key-field", "celsius", stdin=json_lines(rows))
+        self.run_program("temperatures", "--until-end", *options)
+
+    def has_topic(self):
+        return b"temperatures-hottest-repartition" in self.weir("app", "describe", "temperatures", "-o", "json")
+
+    def assert_exact(self):
+        self.run_program("temperatures", "--finish")
+        output = self.weir("consume", "hourly-maxima", "--value-format", "double")
+        self.assertEqual(sorted(map(float, output.split())), sorted(maxima(ROWS).values()))
+
+    def test_a_kill_and_other_settings_keep_the_plan(self):
+        self.weir("produce", "readings", stdin=json_lines(ROWS[:1000]))
+        with subprocess.Popen(self.command("temperatures"), stderr=subprocess.DEVNULL) as program:
+            wait_until(lambda: log_bytes(self.data, "temperatures-hottest-changelog") > 0)
+            program.kill()
+        self.process(ROWS[1000:], "--threads", "2", *SKIPPING)
+        self.assertFalse(self.has_topic())
+        self.assert_exact()
+
+    def test_an_application_keeps_the_topic_that_it_has(self):
+        self.process(ROWS[:1000], *SKIPPING)
+        self.process(ROWS[1000:])
+        self.assertTrue(self.has_topic())
+        self.assert_exact()
+
+    def test_a_split_after_a_growth_adds_the_topic_and_keeps_windows_closed(self):
+        self.process(ROWS[:1000])
+        self.weir("topic", "grow", "readings", "--partitions", "4", "--key-hash", "murmur2")
+        self.process(ROWS[1000:2000])
+        self.assertFalse(self.has_topic())
+        for rows in ([ROWS[0] | {"celsius": 99}], ROWS[2000:]):
+            self.process(rows, "--config", "weir.upgrade.accept=split:readings")
+        self.assertTrue(self.has_topic())
+        self.assert_exact()
+
+    def test_an_input_that_returns_with_more_partitions_needs_a_restart(self):
+        self.process(ROWS[:1000])
+        self.weir("produce", "readings", stdin=json_lines(ROWS[1000:1100]))
+        program = self.enterContext(subprocess.Popen(self.command("temperatures"), stderr=subprocess.PIPE, text=True))
+        self.addCleanup(program.kill)
+        wait_until(lambda: b'"lag":0' in self.weir("group", "describe", "temperatures", "-o", "json"))
+        self.weir("topic", "delete", "readings", "--yes")
+        self.weir("topic", "create", "readings", "--partitions", "3")
+        self.assertIn("start it again to add that topic", program.communicate(timeout=TIMEOUT)[1])
+        self.process(ROWS[1100:])
+        self.assert_exact()
