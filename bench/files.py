@@ -5,12 +5,15 @@ DuckDB's exclude its start and Python's. Every result of a program is compared w
 `weir produce` fills with the input.
 """
 import argparse
+import copy
 import datetime
 import fnmatch
 import functools
 import importlib
 import importlib.metadata
+import itertools
 import json
+import math
 import os
 import shutil
 import statistics
@@ -22,23 +25,15 @@ from pathlib import Path
 from typing import NamedTuple
 
 import files_input
+from files_jobs import EXAMPLES, RANKED_WORDS, READS, Read
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE / "nexmark"))
 engines = importlib.import_module("engines")
 
-WINDOW = """SELECT room, date_trunc('hour', "at") AS hour, max(celsius) FROM '{}' GROUP BY ALL ORDER BY room, hour"""
-RISES = """SELECT room, count(*)
-           FROM (SELECT room, celsius > lag(celsius) OVER (PARTITION BY room ORDER BY "at") AS rose FROM '{}')
-           WHERE rose GROUP BY room ORDER BY room"""
-EACH_WORD = "SELECT unnest(string_split(line, ' ')) AS word FROM read_csv('{}', header = false, names = ['line'])"
-WORDS = f"SELECT word, count(*) FROM ({EACH_WORD}) GROUP BY word ORDER BY word"
-RANKED_WORDS = f"SELECT count(*) AS n, word FROM ({EACH_WORD}) GROUP BY word ORDER BY n DESC, word"
-
-# The program, the file and the query of each job that uses --read.
-READS = {"window-json": ("temperatures", "rows.jsonl", WINDOW), "window-csv": ("temperatures", "rows.csv", WINDOW),
-         "rises": ("rises", "rows.jsonl", RISES), "words": ("count_words", "words.txt", WORDS)}
-BUDGET = ("--config", f"weir.memory.max.bytes={256 << 20}")
+WINDOW = READS["window-json"]
+DURABLE_WORDS = Read("word_count", ("words.txt",), RANKED_WORDS)
+BUDGET_MIB = 256
 KEYED = ("--key-field", "room", "--timestamp-field", "at")
 FEW_STORE_PARTITIONS = 32
 
@@ -63,26 +58,48 @@ JOBS = {
     "durable-words": Job("durable-words.duckdb", "DuckDB"),
     "topic": Job("window-json.duckdb", "DuckDB", needs=("produce",)),
     "topic-64": Job("topic", "one partition", needs=("produce", "produce-keyed")),
+    "columns-64": Job("window-json.duckdb", "DuckDB", needs=("produce-keyed",)),
+    "threads": Job("window-json", "default threads"),
     "replay": Job("topic", "durable run", needs=("produce",)),
     "replay.budget": Job("replay.tenth", "a tenth of the input", ("cpu", "peak_rss"), ("produce", "produce-tenth")),
     "produce-csv": Job("produce", "plain produce"),
     "produce-keyed": Job("produce", "plain produce"),
     "first-start": Job("first-start.few", f"{FEW_STORE_PARTITIONS} partitions"),
-    **{f"{name}.shuffled": Job(name, "sorted input") for name in READS},
+    **{f"{name}.shuffled": Job(name, "sorted input") for name in EXAMPLES},
     **{f"{name}.budget": Job(f"{name}.tenth", "a tenth of the input", ("cpu", "peak_rss")) for name in READS},
 }
+# With --baseline-dir, the programs there run these jobs too.
+OF_BASELINE = (*READS, "topic", "columns-64")
 
 
-def lines_of(text: str) -> list[str]:
-    """DuckDB prints a whole number of type DOUBLE as 30.0, and Weir as 30."""
-    return [line.removesuffix(".0") for line in text.splitlines()]
+def budget(mebibytes: int | None) -> tuple[str, ...]:
+    return ("--config", f"weir.memory.max.bytes={mebibytes << 20}") if mebibytes else ()
+
+
+def cells_of(line: str) -> list[object]:
+    """A JSON object gives a cell for each member."""
+    cells: list[object] = []
+    for text in line.split("\t"):
+        try:
+            value = json.loads(text)
+        except ValueError:
+            value = text
+        cells.extend(value.values() if isinstance(value, dict) else [value])
+    return cells
+
+
+def is_same_cell(one: object, other: object) -> bool:
+    """A sum of floating-point numbers depends on their order."""
+    if isinstance(one, int | float) and isinstance(other, float):
+        return math.isclose(one, other, rel_tol=1e-12)
+    return one == other
 
 
 def check(name: str, found: list[str], expected: list[str]) -> None:
-    if found != expected:
-        pairs = zip([*found, "the end"], [*expected, "the end"], strict=False)
-        wrong, right = next(pair for pair in pairs if pair[0] != pair[1])
-        sys.exit(f"files: the result of {name} has {wrong!r} instead of {right!r}")
+    for line, right in zip([*found, "the end"], [*expected, "the end"], strict=False):
+        if line != right and not all(itertools.starmap(is_same_cell,
+                                                       itertools.zip_longest(cells_of(line), cells_of(right)))):
+            sys.exit(f"files: the result of {name} has {line!r} instead of {right!r}")
 
 
 def digest(lines: Iterable[bytes]) -> int:
@@ -96,21 +113,26 @@ class Runs:
     def __init__(self, options: argparse.Namespace, folder: Path) -> None:
         self._options = options
         self._folder = folder
+        self.programs: Path = options.bin_dir
         self._output = folder / "output"
         self._expected: dict[str, list[str]] = {}
 
-    def _input(self, name: str, divisor: int = 1) -> Path:
-        rows = self._options.records // divisor
-        folder: Path = (self._options.keep or self._folder) / f"rows-{rows}"
-        if not folder.exists():
-            folder.parent.mkdir(parents=True, exist_ok=True)
-            unfinished = Path(tempfile.mkdtemp(dir=folder.parent))
-            files_input.generate(unfinished, rows)
-            unfinished.rename(folder)
-        return folder / name
+    def of_baseline(self) -> "Runs":
+        """The same runs with the programs of --baseline-dir."""
+        runs = copy.copy(self)
+        runs.programs = self._options.baseline_dir
+        return runs
+
+    def _input(self, name: str, share: float = 1) -> Path:
+        rows = math.ceil(self._options.records * share)
+        path: Path = (self._options.keep or self._folder) / f"rows-{rows}" / name
+        if not path.exists():
+            files_input.generate(path, rows)
+        return path
 
     def _command(self, program: str, *arguments: object) -> list[str]:
-        return [str(self._options.bin_dir / program), "--quiet", *map(str, arguments)]
+        name, *job = program.split()
+        return [str(self.programs / name), *job, "--quiet", *map(str, arguments)]
 
     def _weir(self, data: Path, *arguments: object) -> str:
         return subprocess.check_output(self._command("weir", "--data", data, *arguments), text=True)
@@ -124,65 +146,67 @@ class Runs:
         shutil.rmtree(self._folder / name, ignore_errors=True)
         return self._folder / name
 
-    def _sql(self, query: str, name: str, divisor: int) -> str:
-        return query.format(str(self._input(name, divisor)).replace("'", "''"))
+    def _sql(self, job: Read, share: float) -> str:
+        return job.query.format(*(str(self._input(name, job.share * share)).replace("'", "''") for name in job.files))
 
-    def _result_of(self, query: str, name: str, divisor: int = 1) -> list[str]:
-        if (sql := self._sql(query, name, divisor)) not in self._expected:
-            self.duckdb(query, name, divisor)
+    def _result_of(self, job: Read, share: float = 1) -> list[str]:
+        if (sql := self._sql(job, share)) not in self._expected:
+            self.duckdb(job, share)
         return self._expected[sql]
 
-    def duckdb(self, query: str, name: str, divisor: int = 1) -> Usage:
-        sql, result = self._sql(query, name, divisor), self._folder / "duckdb-output"
+    def duckdb(self, job: Read, share: float = 1) -> Usage:
+        sql, result = self._sql(job, share), self._folder / "duckdb-output"
         usage = self._measure([sys.executable, "-B", str(HERE / "files_duckdb.py"), sql, str(result)])
-        self._expected[sql] = lines_of(result.read_text())
+        self._expected[sql] = result.read_text().splitlines()
         cpu, wall = map(float, self._output.read_text().split())
         return Usage(cpu, wall, usage.peak_rss)
 
-    def read(self, job: str, *options: str, prefix: str = "", divisor: int = 1) -> Usage:
-        program, name, query = READS[job]
-        expected = self._result_of(query, name, divisor)
-        command = self._command(program, "--read", self._input(prefix + name, divisor), *options)
+    def read(self, job: Read, *options: str, prefix: str = "", share: float = 1) -> Usage:
+        expected = self._result_of(job, share)
+        command = self._command(job.program, *options, *budget(job.budget_mib))
+        for name in job.files:
+            path = self._input(prefix + name, job.share * share)
+            command += ["--read", f"{path.stem}={path}" if len(job.files) > 1 else str(path)]
         usage = self._measure(command)
-        check(" ".join(command), lines_of(self._output.read_text()), expected)
+        check(" ".join(command), self._output.read_text().splitlines(), expected)
         return usage
 
     def durable_words(self) -> Usage:
-        expected = self._result_of(RANKED_WORDS, "words.txt")
+        expected = self._result_of(DURABLE_WORDS)
         usage = self._measure(self._command("word_count", self._input("words.txt"), "--until-end",
                                             "--data", self._new_directory("words")))
-        check("word_count", lines_of(self._output.read_text()), expected)
+        check("word_count", self._output.read_text().splitlines(), expected)
         return usage
 
-    def produce(self, directory: str, name: str, partitions: int, *options: str, divisor: int = 1) -> Usage:
-        data, source = self._new_directory(directory), self._input(name, divisor)
+    def produce(self, directory: str, name: str, partitions: int, *options: str, share: float = 1) -> Usage:
+        data, source = self._new_directory(directory), self._input(name, share)
         self._weir(data, "topic", "create", "readings", "--partitions", partitions, "--config", "retention.ms=-1")
         usage = self._measure(self._command("weir", "--data", data, "produce", "readings", source, *options))
         self._measure(self._command("weir", "--data", data, "consume", "readings"))
-        with self._output.open("rb") as found, self._input("rows.jsonl", divisor).open("rb") as expected:
+        with self._output.open("rb") as found, self._input("rows.jsonl", share).open("rb") as expected:
             if digest(found) != digest(expected):
                 sys.exit(f"files: the records that weir produce wrote for {name} differ from the lines of rows.jsonl")
         return usage
 
-    def topic(self, directory: str) -> Usage:
-        """Processes the topic that `produce` has just written to this directory."""
-        data = self._folder / directory
-        usage = self._measure(self._command("temperatures", "--data", data, "--finish"))
+    def topic(self, directory: str, program: str = "temperatures", value_format: str = "double") -> Usage:
+        """Processes a copy of the topic that `produce` has just written to this directory."""
+        data = shutil.copytree(self._folder / directory, self._new_directory("copy"))
+        usage = self._measure(self._command(program, "--data", data, "--finish"))
         found = []
-        for line in lines_of(self._weir(data, "consume", "hourly-maxima", "--print-key", "--key-format", "hex",
-                                        "--value-format", "double")):
+        for line in self._weir(data, "consume", "hourly-maxima", "--print-key", "--key-format", "hex",
+                               "--value-format", value_format).splitlines():
             text, celsius = line.split("\t")
             key = bytes.fromhex(text)  # the room, and the window's start in milliseconds
             start = datetime.datetime.fromtimestamp(int.from_bytes(key[-8:]) / 1000, datetime.UTC)
             found.append(f"{key[:-8].decode()}\t{start:%Y-%m-%dT%H:%M:%SZ}\t{celsius}")
-        check(f"temperatures on {directory}", sorted(found), self._result_of(WINDOW, "rows.jsonl"))
+        check(f"{program} on {directory}", sorted(found), self._result_of(WINDOW))
         return usage
 
-    def replay(self, directory: str, *options: str, divisor: int = 1) -> Usage:
+    def replay(self, directory: str, *options: str, share: float = 1) -> Usage:
         """Replays the topic that `produce` has just written to this directory."""
-        expected = self._result_of(WINDOW, "rows.jsonl", divisor)
+        expected = self._result_of(WINDOW, share)
         usage = self._measure(self._command("temperatures", "--data", self._folder / directory, "--replay", *options))
-        check(f"temperatures --replay on {directory}", lines_of(self._output.read_text()), expected)
+        check(f"temperatures --replay on {directory}", self._output.read_text().splitlines(), expected)
         return usage
 
     def first_start(self, partitions: int) -> Usage:
@@ -201,24 +225,31 @@ class Runs:
 def all_runs(runs: Runs, store_partitions: int) -> dict[str, Callable[[], Usage]]:
     """The runs of a round, in order. A run that several jobs need happens once."""
     bind = functools.partial
+    earlier = runs.of_baseline()
     table: dict[str, Callable[[], Usage]] = {}
-    for job, (_, name, query) in READS.items():
-        table |= {f"{job}.duckdb": bind(runs.duckdb, query, name),
-                  job: bind(runs.read, job),
-                  f"{job}.shuffled": bind(runs.read, job, prefix="shuffled-"),
-                  f"{job}.tenth": bind(runs.read, job, *BUDGET, divisor=10),
-                  f"{job}.budget": bind(runs.read, job, *BUDGET)}
+    for name, job in READS.items():
+        bounded = job._replace(budget_mib=BUDGET_MIB)
+        table |= {f"{name}.duckdb": bind(runs.duckdb, job),
+                  name: bind(runs.read, job),
+                  f"{name}.earlier": bind(earlier.read, job),
+                  f"{name}.shuffled": bind(runs.read, job, prefix="shuffled-"),
+                  f"{name}.tenth": bind(runs.read, bounded, share=0.1),
+                  f"{name}.budget": bind(runs.read, bounded)}
     return table | {
-        "durable-words.duckdb": bind(runs.duckdb, RANKED_WORDS, "words.txt"),
+        "threads": bind(runs.read, WINDOW, "--threads", "8"),
+        "durable-words.duckdb": bind(runs.duckdb, DURABLE_WORDS),
         "durable-words": runs.durable_words,
         "produce": bind(runs.produce, "one-partition", "rows.jsonl", 1),
         "produce-csv": bind(runs.produce, "csv", "rows.csv", 1, "--input-format", "csv"),
         "produce-keyed": bind(runs.produce, "64-partitions", "rows.jsonl", 64, *KEYED),
-        "produce-tenth": bind(runs.produce, "tenth", "rows.jsonl", 1, divisor=10),
+        "produce-tenth": bind(runs.produce, "tenth", "rows.jsonl", 1, share=0.1),
         "replay": bind(runs.replay, "one-partition"),
-        "replay.tenth": bind(runs.replay, "tenth", *BUDGET, divisor=10),
-        "replay.budget": bind(runs.replay, "one-partition", *BUDGET),
+        "replay.tenth": bind(runs.replay, "tenth", *budget(BUDGET_MIB), share=0.1),
+        "replay.budget": bind(runs.replay, "one-partition", *budget(BUDGET_MIB)),
         "topic": bind(runs.topic, "one-partition"),
+        "topic.earlier": bind(earlier.topic, "one-partition"),
+        "columns-64": bind(runs.topic, "64-partitions", "file_jobs columns", "string"),
+        "columns-64.earlier": bind(earlier.topic, "64-partitions", "file_jobs columns", "string"),
         "topic-64": bind(runs.topic, "64-partitions"),
         "first-start.few": bind(runs.first_start, FEW_STORE_PARTITIONS),
         "first-start": bind(runs.first_start, store_partitions)}
@@ -243,6 +274,8 @@ def parse_options() -> argparse.Namespace:
                         help="store partitions of first-start (default: %(default)s)")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keep the generated input here, and reuse it")
     parser.add_argument("--bin-dir", type=Path, default=HERE.parent / "build/bin", metavar="DIR")
+    parser.add_argument("--baseline-dir", type=Path, metavar="DIR",
+                        help="also compare with these programs of an earlier release; see bench/README.md")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
     if options.records < 10 or min(options.rounds, options.store_partitions) < 1:
@@ -261,6 +294,8 @@ def main() -> None:
         sys.exit("files: this Python has no DuckDB; run scripts/bench files, which installs it")
     samples: dict[str, list[Usage]] = {run: [] for name in options.jobs
                                        for run in (name, JOBS[name].baseline, *JOBS[name].needs)}
+    if options.baseline_dir:
+        samples |= {f"{name}.earlier": [] for name in options.jobs if name in OF_BASELINE}
     with tempfile.TemporaryDirectory(prefix="weir-bench-") as folder:
         runs = all_runs(Runs(options, Path(folder)), options.store_partitions)
         for number in range(options.rounds):
@@ -274,6 +309,8 @@ def main() -> None:
                                for run in (name, job.baseline))
             report(options.output, f"{name}.baseline.{metric}", baseline)
             report(options.output, f"{name}.{metric}", value, baseline, job.against.replace("DuckDB", duckdb))
+        if earlier := samples.get(f"{name}.earlier"):
+            report(options.output, f"{name}.earlier.cpu", statistics.median(usage.cpu for usage in earlier))
 
 
 if __name__ == "__main__":

@@ -1,16 +1,19 @@
 """The input of `scripts/bench files`. The same size always gives the same bytes."""
 import datetime
+import hashlib
 import itertools
 import random
 import string
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 ROOMS = 1000
+SYMBOLS = 100
 VOCABULARY = 200_000
 WORDS_PER_LINE = 10
 WORDS_PER_ROW = 5
 START = datetime.datetime(2026, 3, 2, tzinfo=datetime.UTC)
+START_MS = int(START.timestamp()) * 1000
 CSV_HEADER = "id,room,celsius,humidity,sensor,at\n"
 
 
@@ -46,20 +49,44 @@ def text_lines(words: int) -> Iterator[str]:
         yield " ".join(rng.choices(vocabulary, cum_weights=weights, k=min(WORDS_PER_LINE, words - first))) + "\n"
 
 
-def write(path: Path, lines: Iterable[str], header: str = "") -> None:
-    with path.open("w", encoding="ascii") as file:
-        file.write(header)
+def trades(count: int) -> Iterator[str]:
+    """A hundred a second."""
+    rng = random.Random(1)
+    for number in range(count):
+        yield (f'{{"id":"t{number}","symbol":"s{rng.randrange(SYMBOLS)}","price":{rng.randrange(9000, 11000) / 100},'
+               f'"size":{rng.randrange(1, 1000)},"at":{START_MS + 10 * number}}}\n')
+
+
+def amounts(ids: Iterable[str], delay_ms: int) -> Iterator[str]:
+    for number, name in enumerate(ids):
+        yield f'{{"id":"{name}","amount":{number % 997},"at":{START_MS + delay_ms + 10 * number}}}\n'
+
+
+def long_ids(count: int) -> Iterator[str]:
+    """About half of them are distinct. Each has 200 bytes."""
+    rng = random.Random(1)
+    for _ in range(count):
+        yield hashlib.shake_128(str(rng.randint(0, count * 2 // 3)).encode()).hexdigest(100)
+
+
+FILES: dict[str, Callable[[int], Iterable[str]]] = {
+    "rows.csv": csv_rows,
+    "rows.jsonl": lambda rows: map(as_json, csv_rows(rows)),
+    "words.txt": lambda rows: text_lines(rows * WORDS_PER_ROW),
+    "trades.jsonl": trades,
+    "fills.jsonl": lambda rows: amounts((f"t{number}" for number in range(rows)), 5000),
+    "limits.jsonl": lambda _: amounts((f"s{number}" for number in range(SYMBOLS)), -5000),
+    "visits.jsonl": lambda rows: amounts(long_ids(rows), 0)}
+
+
+def generate(path: Path, rows: int) -> None:
+    """Writes one of FILES, or with the prefix "shuffled-" the same lines in random order."""
+    lines = list(FILES[path.name.removeprefix("shuffled-")](rows))
+    if path.name.startswith("shuffled-"):
+        random.Random(2).shuffle(lines)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    unfinished = path.with_suffix(".part")
+    with unfinished.open("w", encoding="ascii") as file:
+        file.write(CSV_HEADER if path.suffix == ".csv" else "")
         file.writelines(lines)
-
-
-def generate(folder: Path, rows: int) -> None:
-    """Writes rows.jsonl, rows.csv and words.txt, and the same lines in random order as shuffled-rows.jsonl etc."""
-    folder.mkdir(parents=True, exist_ok=True)
-    readings, text = list(csv_rows(rows)), list(text_lines(rows * WORDS_PER_ROW))
-    for prefix in ("", "shuffled-"):
-        if prefix:
-            random.Random(2).shuffle(readings)
-            random.Random(2).shuffle(text)
-        write(folder / f"{prefix}rows.csv", readings, CSV_HEADER)
-        write(folder / f"{prefix}rows.jsonl", map(as_json, readings))
-        write(folder / f"{prefix}words.txt", text)
+    unfinished.rename(path)
