@@ -190,6 +190,16 @@ void EmbeddedSource::resolve(Assigned& assigned, std::vector<RecordBlock>& block
   assigned.waiter = std::make_unique<WatermarkWaiter>(assigned.log, notifier_);
 }
 
+// A deletion closes the partitions before it announces the change.
+void EmbeddedSource::fail_read(std::uint32_t index, Error error, std::vector<RecordBlock>& blocks) {
+  if (error.code() == Errc::kClosed) {
+    resolve(assigned_[index], blocks);
+  }
+  if (!assigned_[index].failed) {
+    fail(index, std::move(error), blocks);
+  }
+}
+
 void EmbeddedSource::resolve_all(std::vector<RecordBlock>& blocks) {
   const std::uint64_t topics = directory_.topic_generation();
   if (topics == topics_seen_) {
@@ -288,12 +298,7 @@ Status EmbeddedSource::handle_read_error(std::uint32_t index, Error error,
       return {};
     }
   }
-  if (error.code() == Errc::kClosed) {
-    resolve(assigned, blocks);  // a deletion closes the partition before it announces the change
-  }
-  if (!assigned.failed) {
-    fail(index, std::move(error), blocks);
-  }
+  fail_read(index, std::move(error), blocks);
   return {};
 }
 
@@ -319,7 +324,7 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
     const PartitionOffsets at = assigned.log->offsets();
     if ((assigned.read_committed ? at.last_stable : at.high_watermark) == assigned.position) {
       if (Status health = assigned.log->health(); !health.ok() && !directory_.read_only()) {
-        fail(index, std::move(health).error(), blocks);
+        fail_read(index, std::move(health).error(), blocks);
       } else if (waits_for_another(options_, assigned.name.topic, at)) {
         waits_.observe(assigned.wait, assigned.name, assigned.position,
                        directory_.clock().monotonic(), [this, &assigned] {

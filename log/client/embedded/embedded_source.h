@@ -49,6 +49,7 @@ class EmbeddedSource : public RecordSource {
 
   bool wants_records(const Assigned& assigned) const;
   void resolve(Assigned& assigned, std::vector<RecordBlock>& blocks);
+  void fail_read(std::uint32_t index, Error error, std::vector<RecordBlock>& blocks);
   void resolve_all(std::vector<RecordBlock>& blocks);
   Status collect(std::vector<RecordBlock>& blocks);
   Result<RecordBlock> open_batch(const Assigned& assigned, FetchedBatch& batch,
