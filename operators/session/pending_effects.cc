@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <span>
 #include <unordered_set>
 #include <utility>
 
@@ -215,20 +216,23 @@ void PendingEffects::settle(Records records) {
 
 std::vector<RecordRef> last_writes(const PendingEffects::Records& records) {
   // Unordered null sessions share their state, so the order of offsets is not enough.
-  std::vector<std::pair<std::uint64_t, const RecordEffects*>> ordered;
+  std::vector<std::pair<std::uint64_t, std::span<const StateWrite>>> ordered;
   ordered.reserve(records.size());
   for (const auto& [offset, effects] : records) {
     if (!effects.state.empty()) {
-      ordered.emplace_back(effects.sequence, &effects);
+      ordered.emplace_back(effects.sequence, effects.state);
     }
   }
-  if (!std::ranges::is_sorted(ordered)) {
-    std::ranges::sort(ordered);
+  const auto sequence = [](const auto& writes) { return writes.first; };
+  if (!std::ranges::is_sorted(ordered, {}, sequence)) {
+    std::ranges::sort(ordered, {}, sequence);
   }
   std::unordered_set<ByteView> known;
   std::vector<RecordRef> changes;
-  for (const auto& [sequence, effects] : std::views::reverse(ordered)) {
-    for (const StateWrite& write : std::views::reverse(effects->state)) {
+  for (std::size_t i = ordered.size(); i-- > 0;) {
+    constexpr std::size_t kAhead = 8;  // other threads wrote them, so they are not in this cache
+    __builtin_prefetch(ordered[i - std::min(i, kAhead)].second.data());
+    for (const StateWrite& write : std::views::reverse(ordered[i].second)) {
       if (known.insert(write.key).second) {
         changes.push_back(write.ref());
       }
