@@ -23,7 +23,7 @@ BARS = """SELECT symbol, epoch_ms("at" // 60000 * 60000) AS minute, arg_max(pric
 HOPPING = """SELECT symbol, epoch_ms(("at" // 60000 - range) * 60000) AS start, sum(size)
              FROM '{}', range(60) GROUP BY ALL ORDER BY symbol, start"""
 # A window ends at each record, and another starts right after it.
-SLIDING = """SELECT symbol, replace(strftime(epoch_ms(start), '%Y-%m-%dT%H:%M:%S.%gZ'), '.000Z', 'Z'), total
+SLIDING = """SELECT symbol, regexp_replace(strftime(epoch_ms(start), '%Y-%m-%dT%H:%M:%S.%g'), '[.]?0*$', 'Z'), total
              FROM (SELECT symbol, unnest(["at" - 600000, "at" + 1]) AS start,
                           unnest([sum(size) OVER (own RANGE 600000 PRECEDING),
                                   sum(size) OVER (own RANGE BETWEEN 1 FOLLOWING AND 600001 FOLLOWING)]) AS total

@@ -40,8 +40,7 @@ JOBS = {
     "avro": "--alone",
     "nexmark": "--one-thread",
     "second-thread": "",
-    "files": "",
-    "files.replay": "replay replay.budget",
+    "files": "--rounds 1 --baseline-dir ../weir-0.5/build/bin",
     "large-state": "--flink-share 0.125",
     "kafka-streams": "",
     "kafka-latency": "",
@@ -59,16 +58,25 @@ JOBS = {
 QUERIES = [f"q{number}" for number in range(23)]
 PIPELINES = {"word-count": "word count", "word-count.pre_aggregate": "word count with `pre_aggregate()`",
              "window": "tumbling count", "join": "stream-table join"}
-# The label and the target ratio of each job of `scripts/bench files`.
-FILE_READS = {"window-json": ("hourly window on JSON Lines", "0.8"), "window-csv": ("the same on CSV", "1.0"),
-              "rises": ("keyed function that depends on order", "0.8"), "words": ("word count", "1.0")}
-FILE_JOBS = {"durable-words": ("`word_count FILE`, which is durable", "1.5"),
-             "topic": ("the window on a stored topic", "1.2"), "topic-64": ("the same on 64 partitions", "1.2"),
+# The label of each job of `scripts/bench files`, and its target for the CPU time against version 0.5.
+FILE_READS = {"window-json": ("hourly window on JSON Lines", "0.7"), "window-csv": ("the same on CSV", "0.7"),
+              "rises": ("keyed function that depends on order", "0.7"), "words": ("word count", "0.7"),
+              "bars": ("price bars", "0.4"), "hopping": ("hopping sum, an hour by the minute", "0.1"),
+              "sliding": ("sliding sum of ten minutes", "0.1"), "vector": ("`aggregate` into a vector", "0.25"),
+              "large-count": ("count beyond a budget of 32 MiB", "0.7"), "stream-join": ("stream-stream join", "0.6"),
+              "foreign-key-join": ("foreign-key join", "0.6")}
+TOPIC_JOBS = {"topic": ("the window on a stored topic", "0.6"),
+              "columns-64": ("the same with `Columns` on 64 partitions", "0.5")}
+# These have a baseline of their own.
+FILE_JOBS = {"threads": ("the window with `--threads 8`", "1.15"),
+             **{f"{job}.shuffled": (f"{FILE_READS[job][0]}, shuffled", "2.0") for job in ("window-json", "rises")},
+             "durable-words": ("`word_count FILE`, which is durable", "1.5"),
+             "topic-64": ("`temperatures` on 64 partitions", "1.2"),
              "produce-csv": ("`weir produce` of CSV", "3.0"),
              "produce-keyed": ("`weir produce` with key and time fields on 64 partitions", "2.5"),
              "first-start": ("first start with many store partitions, for each", "1.5")}
 # The comparisons whose pipelines run with the default processing.guarantee, and the output that each default gives.
-DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "files", "files.replay", "large-state", "kafka-streams"}
+DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "files", "large-state", "kafka-streams"}
 OUTPUTS = {"at_least_once": "at-least-once output", "auto": "exactly-once output"}
 SECONDS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
@@ -144,7 +152,7 @@ def product() -> dict[str, str]:
 
 def record(job: str) -> bool:
     """A failed run leaves the job's previous results in place."""
-    command = f"scripts/bench {job.partition('.')[0]} {JOBS[job]}".strip()
+    command = f"scripts/bench {job} {JOBS[job]}".strip()
     print(command, file=sys.stderr)
     measured = product()
     start = time.monotonic()
@@ -255,23 +263,26 @@ def files() -> dict[str, str]:
     figure = functools.partial(Figure, "files")
     jobs = [[label, str(figure(f"{job}.cpu")), figure(f"{job}.cpu").row()["against"],
              str(figure(f"{job}.baseline.cpu")), file_ratio(f"{job}.cpu"), target]
-            for job, (label, target) in (FILE_READS | FILE_JOBS).items()]
-    reads = [[FILE_READS[job][0], *(file_ratio(f"{job}.{name}") for name in ("wall", "shuffled.cpu", "budget.cpu")),
+            for job, (label, target) in FILE_JOBS.items()]
+    releases = [[label, str(figure(f"{job}.cpu")), file_ratio(f"{job}.cpu"),
+                 Pair(figure(f"{job}.cpu"), figure(f"{job}.earlier.cpu")).cells()[-1], target]
+                for job, (label, target) in (FILE_READS | TOPIC_JOBS).items()]
+    reads = [[FILE_READS[job][0], *(file_ratio(f"{job}.{name}") for name in ("wall", "budget.cpu")),
               str(figure(f"{job}.budget.peak_rss"))] for job in FILE_READS]
-    return {"files": table(["", "CPU time", "baseline", "its CPU time", "ratio", "target"], jobs, "files"),
-            "files-scaling": table(["`--read`", "wall time against DuckDB", "CPU, shuffled against sorted",
-                                    "CPU against a tenth of the input", "peak memory"],
-                                   [*reads, ["target", "1.2", "2.0", "11", ""]], "files")}
+    return {"files": table(["", "CPU time", "against DuckDB", "against Weir 0.5", "its target"], releases, "files"),
+            "files-other": table(["", "CPU time", "baseline", "its CPU time", "ratio", "target"], jobs, "files"),
+            "files-scaling": table(["`--read`", "wall time against DuckDB", "CPU against a tenth of the input",
+                                    "peak memory"], [*reads, ["target", "1.0", "11", ""]], "files")}
 
 
 def replay() -> str:
-    figure = functools.partial(Figure, "files.replay")
+    figure = functools.partial(Figure, "files")
     rows = {"CPU time, against a durable run": ("replay", "cpu", "0.6"),
             "CPU time, against a tenth of the history": ("replay.budget", "cpu", "11"),
             "peak memory, against a tenth of the history": ("replay.budget", "peak_rss", "")}
     return table(["", "`--replay`", "baseline", "ratio", "target"],
                  [[label, *Pair(figure(f"{job}.{metric}"), figure(f"{job}.baseline.{metric}")).cells(), target]
-                  for label, (job, metric, target) in rows.items()], "files.replay")
+                  for label, (job, metric, target) in rows.items()], "files")
 
 
 def comparisons() -> dict[str, str]:
@@ -399,7 +410,7 @@ def runs() -> str:
 def headlines() -> str:
     ratios = [100 * streams(pipeline).ratio() for pipeline in PIPELINES]
     replicated = kafka("replication", "fsync.1m.throughput")
-    duckdb = [100 * Figure("files", f"{job}.cpu").row()["ratio"] for job in FILE_READS]
+    duckdb = [100 * Figure("files", f"{job}.cpu").row()["ratio"] for job in list(FILE_READS)[:4]]
     return (f"- **{flink('geometric_mean').ratio():.0%} of Apache Flink's CPU time** on the {len(QUERIES)} Nexmark "
             f"queries, in the geometric mean\n  ({conditions_of('nexmark')}).\n"
             f"- **{min(ratios):.0f} to {max(ratios):.0f}% of Kafka Streams' CPU time** for counts, windows and joins "

@@ -43,6 +43,10 @@ namespace {
 
 using std::chrono::hours, std::chrono::minutes;
 using Builder = weir::StreamBuilder;
+template <class V>
+using Output = weir::Topic<std::string, V>;
+template <class V>
+using WindowOutput = weir::Topic<weir::Windowed<std::string>, V>;
 
 template <class Row>
 auto from(Builder& builder, const char* topic) {
@@ -53,13 +57,15 @@ std::int64_t remainder_of(const Trade& trade, const Amount& other) {
   return trade.size - other.amount;
 }
 
-void volumes(Builder& builder, const auto& windows) {
+void volumes(Builder& builder, const weir::TimeWindows& windows) {
   from<Trade>(builder, "trades")
       .group_by(&Trade::symbol)
       .windowed_by(windows)
       .emit(weir::Emit::kOnClose)
-      .aggregate("sums", weir::Columns<Trade, Volume>().sum(&Volume::total, &Trade::size))
-      .to("volumes");
+      .aggregate(weir::WindowStore<std::string, Volume>{"sums"},
+                 weir::Columns<Trade, Volume>().sum(&Volume::total, &Trade::size))
+      .to_stream()
+      .to(WindowOutput<Volume>{"volumes"});
 }
 
 void hopping(Builder& builder) {
@@ -74,12 +80,13 @@ void collect(Builder& builder) {
   from<Trade>(builder, "trades")
       .group_by(&Trade::symbol)
       .aggregate(
-          "lists", [] { return Sizes(); },
+          weir::KvStore<std::string, Sizes>{"lists"}, [] { return Sizes(); },
           [](const Trade& trade, Sizes sizes) {
             sizes.all.push_back(trade.size);
             return sizes;
           })
-      .to("sizes");
+      .to_stream()
+      .to(Output<Sizes>{"sizes"});
 }
 
 void hourly_columns(Builder& builder) {
@@ -87,13 +94,18 @@ void hourly_columns(Builder& builder) {
       .group_by(&Reading::room)
       .windowed_by(weir::TimeWindows::tumbling(hours(1), weir::Grace{minutes(5)}))
       .emit(weir::Emit::kOnClose)
-      .aggregate("hottest",
+      .aggregate(weir::WindowStore<std::string, Hottest>{"hottest"},
                  weir::Columns<Reading, Hottest>().max(&Hottest::celsius, &Reading::celsius))
-      .to("hourly-maxima");
+      .to_stream()
+      .to(WindowOutput<Hottest>{"hourly-maxima"});
 }
 
 void large_count(Builder& builder) {
-  from<Amount>(builder, "visits").group_by(&Amount::id).count("counts").to("totals");
+  from<Amount>(builder, "visits")
+      .group_by(&Amount::id)
+      .count({"counts"})
+      .to_stream()
+      .to(Output<std::int64_t>{"totals"});
 }
 
 void stream_join(Builder& builder) {
@@ -101,7 +113,7 @@ void stream_join(Builder& builder) {
       .select_key(&Trade::id)
       .join(from<Amount>(builder, "fills").select_key(&Amount::id),
             weir::JoinWindows(minutes(1), minutes(1), minutes(0)), remainder_of, {.name = "filled"})
-      .to("remainders");
+      .to(Output<std::int64_t>{"remainders"});
 }
 
 void foreign_key_join(Builder& builder) {
@@ -112,7 +124,8 @@ void foreign_key_join(Builder& builder) {
       .select_key(&Trade::id)
       .to_table(weir::KvStore<std::string, Trade>{"trade-rows"})
       .join_on(limits, &Trade::symbol, remainder_of, "limited")
-      .to("remainders");
+      .to_stream()
+      .to(Output<std::optional<std::int64_t>>{"remainders"});
 }
 
 }  // namespace

@@ -82,7 +82,14 @@ bool is_utf8(std::string_view bytes) {
 }
 
 std::string json_string(std::string_view text) {
-  std::string quoted = "\"";
+  const auto is_special = [](char byte) {
+    return byte < ' ' || byte > '~' || byte == '"' || byte == '\\';
+  };
+  const ByteView plain(text.begin(), std::ranges::find_if(text, is_special));
+  std::string quoted;
+  quoted.reserve(text.size() + 2);
+  (quoted += '"') += plain;
+  text.remove_prefix(plain.size());
   while (!text.empty()) {
     const std::size_t size = utf8_sequence(text);
     if (size == 0) {

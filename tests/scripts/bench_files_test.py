@@ -27,10 +27,9 @@ def metrics(lines):
 
 class BenchFiles(unittest.TestCase):
     def test_all_jobs_report_the_recorded_metrics(self):
-        done = bench(BIN, "--store-partitions", "2", "-o", "json")
+        done = bench(BIN, "--store-partitions", "2", "--baseline-dir", BIN, "-o", "json")
         self.assertEqual(done.returncode, 0, done.stderr)
-        recorded = [line for name in ("files", "files.replay")
-                    for line in (ROOT / f"bench/results/{name}.jsonl").read_text().splitlines()[1:]]
+        recorded = (ROOT / "bench/results/files.jsonl").read_text().splitlines()[1:]
         self.assertCountEqual(metrics(done.stdout.splitlines()), set(metrics(recorded)))
 
     def test_a_wrong_result_fails_the_run(self):
