@@ -13,13 +13,16 @@ namespace {
 constexpr Duration kCompactionWaitMax = std::chrono::seconds(10);
 // The files of a compaction count as busy until shortly after its notice.
 constexpr Duration kCompactionPoll = std::chrono::milliseconds(20);
-constexpr std::uint64_t kNewerBytesFree = 1U << 20U;
+// A lookup may have to search each of them.
+constexpr std::size_t kNewFilesFree = 24;
 
-bool is_behind(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+bool is_behind(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+               const CompactionPolicy& policy) {
   rocksdb::ColumnFamilyMetaData files;
   db.GetColumnFamilyMetaData(family, &files);
   const std::uint64_t last_bytes = files.levels.back().size;
-  if (files.size - last_bytes <= std::max(kNewerBytesFree, last_bytes / 12)) {
+  if (files.size - last_bytes <= std::max(policy.level_bytes_min, last_bytes / policy.newer_part) &&
+      files.levels.front().files.size() <= kNewFilesFree) {
     return false;
   }
   std::uint64_t is_pending = 0;
@@ -31,10 +34,11 @@ bool is_behind(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 
 }  // namespace
 
-rocksdb::Status CompactionWatch::await(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+rocksdb::Status CompactionWatch::await(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                                       const CompactionPolicy& policy) {
   const MonotonicTime deadline = system_clock().monotonic() + kCompactionWaitMax;
   std::uint64_t seen = ended();
-  while (is_behind(db, family) && system_clock().monotonic() < deadline) {
+  while (is_behind(db, family, policy) && system_clock().monotonic() < deadline) {
     const MutexLock lock(mutex_);
     if (ended_ == seen) {
       changed_.wait_for(mutex_, kCompactionPoll);

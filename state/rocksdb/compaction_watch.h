@@ -1,5 +1,7 @@
 #pragma once
 
+#include "state/rocksdb/compaction_policy.h"
+
 #include <weir/runtime/thread_annotations.h>
 
 #include <rocksdb/db.h>
@@ -18,7 +20,8 @@ class CompactionWatch final : public rocksdb::EventListener {
   // Waits while `family` is being compacted and its newer levels are large beside the last one.
   // After 10 seconds it returns anyway, so that a backlog costs space instead of stopping a task.
   // Errors: that of a compaction of any family that fails meanwhile.
-  rocksdb::Status await(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family);
+  rocksdb::Status await(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                        const CompactionPolicy& policy);
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
 

@@ -89,8 +89,6 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   // Universal compaction rewrites rows less often, but writes a whole copy before it frees anything.
   options.level_compaction_dynamic_level_bytes = true;
   options.max_bytes_for_level_multiplier = 12;
-  options.max_bytes_for_level_base = 1U << 20U;  // every level may hold this much
-  options.level0_file_num_compaction_trigger = 2;
   // A stop would affect every store. CompactionWatch delays only the one that is behind.
   options.level0_slowdown_writes_trigger = 100;
   options.level0_stop_writes_trigger = 200;
@@ -110,6 +108,20 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   return options;
 }
 
+void apply_fit(rocksdb::DB& db, const FamilyHandle& family, const DatabaseCore::Fit& fit) {
+  constexpr std::uint64_t kFilesPerCompaction = 25;  // RocksDB's default
+  const rocksdb::Options options = db.GetOptions(family.get());
+  if (options.target_file_size_base != fit.file_bytes ||
+      options.max_bytes_for_level_base != fit.policy.level_bytes_min) {
+    db.SetOptions(family.get(),
+                  {{"target_file_size_base", std::to_string(fit.file_bytes)},
+                   {"max_compaction_bytes", std::to_string(kFilesPerCompaction * fit.file_bytes)},
+                   {"level0_file_num_compaction_trigger", std::to_string(fit.policy.new_files_max)},
+                   {"max_bytes_for_level_base", std::to_string(fit.policy.level_bytes_min)}})
+        .PermitUncheckedError();  // the old options work too, and the next checkpoint tries again
+  }
+}
+
 // RocksDB 7.8 sizes the levels downward from the first one that has files, and never empties that.
 // If it is too high for the data, as releases up to 0.4 left it, rows settle above the last level,
 // which keeps their old versions for good.
@@ -119,10 +131,10 @@ bool has_surplus_levels(const rocksdb::ColumnFamilyMetaData& family,
   const auto first = std::ranges::find_if(levels, [](const auto& level) { return level.size > 0; });
   const auto levels_below = levels.end() - first - 1;
   const auto largest = std::ranges::max_element(levels, {}, &rocksdb::LevelMetaData::size);
-  // Half of the size at which RocksDB would begin to use the first level.
+  // Half of the size at which RocksDB would begin to use the first level on a short disk.
   return levels_below > 0 &&
          static_cast<double>(largest->size) <
-             static_cast<double>(options.max_bytes_for_level_base) / 2 *
+             static_cast<double>(CompactionPolicy::of(DiskRoom::kShort).level_bytes_min) / 2 *
                  std::pow(options.max_bytes_for_level_multiplier, levels_below - 1);
 }
 
@@ -171,7 +183,8 @@ void remove_surplus_levels(DatabaseCore& core, const std::string& name, weir::Fi
 
 DatabaseCore::DatabaseCore(weir::FileSystem& files, std::string path,
                            const CheckpointDatabaseOptions& settings)
-    : path_(std::move(path)),
+    : files_(files),
+      path_(std::move(path)),
       adapter_(std::make_shared<FileSystemAdapter>(files, settings.read_only
                                                               ? FileSystemAdapter::Role::kReader
                                                               : FileSystemAdapter::Role::kOwner)),
@@ -179,7 +192,12 @@ DatabaseCore::DatabaseCore(weir::FileSystem& files, std::string path,
       block_cache_(BlockCache::open(settings.block_cache_bytes)),
       options_(make_options(env_.get(), settings, *block_cache_)) {
   options_.listeners.push_back(compactions_);
-  options_.target_file_size_base = file_bytes_for(directory_bytes(files, path_));
+  const std::uint64_t database_bytes = directory_bytes(files, path_);
+  room_ = judge_disk_room(files.disk_space(path_), database_bytes, room_);
+  const CompactionPolicy policy = CompactionPolicy::of(room_);
+  options_.target_file_size_base = file_bytes_for(database_bytes);
+  options_.level0_file_num_compaction_trigger = policy.new_files_max;
+  options_.max_bytes_for_level_base = policy.level_bytes_min;
 }
 
 DatabaseCore::~DatabaseCore() {
@@ -259,18 +277,21 @@ std::vector<std::string> DatabaseCore::family_names() const {
   return names;
 }
 
-std::uint64_t DatabaseCore::fit_file_size(const FamilyHandle& family) {
-  constexpr std::uint64_t kFilesPerCompaction = 25;  // RocksDB's default
+DatabaseCore::Fit DatabaseCore::fit_to_disk(const FamilyHandle& written) {
   std::uint64_t database_bytes = 0;
   db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &database_bytes);
-  const std::uint64_t bytes = file_bytes_for(database_bytes);
-  if (db_->GetOptions(family.get()).target_file_size_base != bytes) {
-    db_->SetOptions(family.get(),
-                    {{"target_file_size_base", std::to_string(bytes)},
-                     {"max_compaction_bytes", std::to_string(kFilesPerCompaction * bytes)}})
-        .PermitUncheckedError();  // the old size works too
+  const MutexLock lock(fitting_);
+  const DiskRoom room = judge_disk_room(files_.disk_space(path_), database_bytes, room_);
+  const Fit fit{.file_bytes = file_bytes_for(database_bytes), .policy = CompactionPolicy::of(room)};
+  apply_fit(*db_, written, fit);
+  if (std::exchange(room_, room) == DiskRoom::kAmple && room == DiskRoom::kShort) {
+    for (const std::string& name : family_names()) {
+      if (const std::shared_ptr<FamilyHandle> other = family(name)) {
+        apply_fit(*db_, *other, fit);
+      }
+    }
   }
-  return bytes;
+  return fit;
 }
 
 Status DatabaseCore::make_family(const std::string& name) {

@@ -53,8 +53,13 @@ class DatabaseCore {
   // Null when there is none. Shared: calls in flight keep a family that clear() replaces.
   std::shared_ptr<FamilyHandle> family(const std::string& name) const;
   std::vector<std::string> family_names() const;
-  // Adapts the size of the family's new files to that of the database, and returns it.
-  std::uint64_t fit_file_size(const FamilyHandle& family);
+  struct Fit {
+    std::uint64_t file_bytes = 0;
+    CompactionPolicy policy;
+  };
+  // Adapts a family that is about to be written to the size of the database and the free space. If
+  // the disk has become short, it adapts the idle ones too.
+  Fit fit_to_disk(const FamilyHandle& written);
   Status make_family(const std::string& name);
   Status drop_family(const std::string& name);
   // An empty family in the place of the old one.
@@ -67,6 +72,7 @@ class DatabaseCore {
                const CheckpointDatabaseOptions& settings);
   Status open_database(bool read_only);
 
+  weir::FileSystem& files_;
   std::string path_;
   std::shared_ptr<FileSystemAdapter> adapter_;  // RocksDB's interface takes it shared
   std::unique_ptr<rocksdb::Env> env_;
@@ -75,6 +81,8 @@ class DatabaseCore {
       std::make_shared<CompactionWatch>();  // RocksDB shares it
   rocksdb::Options options_;
   std::unique_ptr<rocksdb::DB> db_;
+  Mutex fitting_;  // held while options are written, so that the last verdict holds
+  DiskRoom room_ WEIR_GUARDED_BY(fitting_) = DiskRoom::kAmple;
   mutable Mutex mutex_;
   std::map<std::string, std::shared_ptr<FamilyHandle>> families_ WEIR_GUARDED_BY(mutex_);
 };

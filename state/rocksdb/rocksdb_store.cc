@@ -243,8 +243,6 @@ Status RocksDbStore::ingest(const std::function<bool(StoreChange&)>& next,
 
 Status RocksDbStore::ingest_files(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
                                   const StorePosition& position) {
-  WEIR_TRY(
-      to_status(core.compactions().await(core.db(), core.family(name_)->get()), doing("compact")));
   std::vector<std::string> paths;
   Status built = build_files(core, next, position, paths);
   if (built.ok()) {
@@ -268,13 +266,16 @@ Status RocksDbStore::ingest_files(DatabaseCore& core, const std::function<bool(S
 Status RocksDbStore::build_files(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
                                  const StorePosition& position, std::vector<std::string>& paths) {
   const std::shared_ptr<FamilyHandle> family = core.family(name_);
+  const DatabaseCore::Fit fit = core.fit_to_disk(*family);
+  WEIR_TRY(
+      to_status(core.compactions().await(core.db(), family->get(), fit.policy), doing("compact")));
   const std::string building = doing("build a file of");
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(), core.options(), family->get());
   WEIR_TRY(to_status(writer.Open(paths.emplace_back(temporary_path())), building));
   WEIR_TRY(to_status(writer.Put(slice(kPositionKey), encode_position(position)), building));
   std::string key;
   StoreChange change;
-  const std::uint64_t file_bytes = core.fit_file_size(*family);
+  const std::uint64_t file_bytes = std::max(fit.file_bytes, fit.policy.ingested_bytes_min);
   std::uint64_t finished_bytes = 0;
   while (next(change)) {
     if (writer.FileSize() > std::max(file_bytes, finished_bytes / 8)) {
@@ -322,7 +323,7 @@ Status RocksDbStore::write_batch(DatabaseCore& core, const std::vector<StoreChan
 
 Status RocksDbStore::flush() {
   return writing("flush", [&](DatabaseCore& core) {
-    core.fit_file_size(*core.family(name_));
+    core.fit_to_disk(*core.family(name_));
     return to_status(core.db().Flush(rocksdb::FlushOptions(), core.family(name_)->get()),
                      doing("flush"));
   });

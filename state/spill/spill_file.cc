@@ -30,8 +30,6 @@ constexpr std::uint64_t kSpillFileBytesMax = std::uint64_t{UINT32_MAX - 1} * kSp
 constexpr std::size_t kSpilledRowBytesMax = 2 * (sizeof(SpilledRow) + UINT16_MAX);
 constexpr std::uint64_t kSpillFileBytesMin = 64U << 10U;
 constexpr std::size_t kSpillBufferBytesMax = 64U << 10U;
-// A sweep starts when this part of the file is outdated.
-constexpr std::size_t kOutdatedPart = 16;
 // A put() sweeps this many times its own size, which bounds the file's growth during a sweep.
 constexpr std::size_t kSweptPerByte = 128;
 constexpr std::size_t kSweptBytesMin = 32U << 10U;
@@ -170,8 +168,10 @@ Status SpillFile::append(ByteView key, std::uint32_t tag, ByteView value) {
 
 // The sizes of outdated rows are unknown. Their number misses a few large rows that change often.
 bool SpillFile::is_wasteful() const {
-  return head_ > kSpillFileBytesMin && (index_.size() < rows_ - (rows_ / kOutdatedPart) ||
-                                        replaced_bytes_ > head_ / kOutdatedPart);
+  const bool has_room = room_ == DiskRoom::kAmple && head_ < kSpillFileBytesMax / 2;
+  const std::size_t outdated_part = has_room ? 2 : 16;
+  return head_ > kSpillFileBytesMin && (index_.size() < rows_ - (rows_ / outdated_part) ||
+                                        replaced_bytes_ > head_ / outdated_part);
 }
 
 Status SpillFile::sweep(std::size_t bytes) {
@@ -236,6 +236,7 @@ bool SpillFile::has_disk_space(std::size_t bytes) {
     const Result<DiskSpace> space = place_.files->disk_space(parent_path(place_.path));
     is_disk_usable_ = space.ok() && space->available_bytes >=
                                         std::min(space->capacity_bytes / 10, kSpareDiskBytes);
+    room_ = judge_disk_room(space, head_, room_);
     unchecked_bytes_ = kDiskCheckBytes;
     if (!is_disk_usable_) {
       clear();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "state/checkpoint/disk_room.h"
 #include "state/spill/spill_index.h"
 
 #include <weir/state/checkpoint_store.h>
@@ -13,15 +14,15 @@ namespace weir::state {
 
 // A lossy map of rows in a scratch file, in which a lookup is one small read (docs/adr/0043).
 //
-// Rows are appended. When 1/16 of the file is outdated, each put() also moves some current rows
-// towards its start, until the file can be cut. It is never synced and has no name, so it ends with
-// the process. A row that cannot be written or read back intact is simply absent; get() never
-// returns an outdated value.
+// Rows are appended. When half of the file is outdated, or 1/16 on a short disk, each put() also moves
+// some current rows towards its start, until the file can be cut. It is never synced and has no
+// name, so it ends with the process. A row that cannot be written or read back intact is simply
+// absent; get() never returns an outdated value.
 //
 // Threading: one thread at a time.
-// Bounds:    memory as set; on disk 1.1 times the size of the rows in the index, at most 32 GiB,
-//            and nothing while the free space is below both 8 GiB and a tenth of the disk, or
-//            while DescriptorShare::of_spill_files() is used up.
+// Bounds:    memory as set; on disk 2.1 times the size of the rows in the index, or 1.1 on a short
+//            disk, at most 32 GiB, and nothing while the free space is below both 8 GiB and a tenth
+//            of the disk, or while DescriptorShare::of_spill_files() is used up.
 class SpillFile {
  public:
   explicit SpillFile(ScratchPlace place) : place_(std::move(place)) {}
@@ -68,6 +69,7 @@ class SpillFile {
   std::uint64_t swept_ = 0;
   double row_bytes_ = 0;             // a moving average
   std::size_t unchecked_bytes_ = 0;  // how much may be offered before the disk is checked again
+  DiskRoom room_ = DiskRoom::kAmple;
   bool is_disk_usable_ = true;
   bool has_warned_ = false;
 };

@@ -12,7 +12,9 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <string>
+#include <thread>
 
 namespace weir::state::rocksdb_checkpoints_test {
 namespace {
@@ -168,6 +170,44 @@ TEST(RocksDbCheckpoints, UpdatesAllRowsOnADiskOfTwiceTheirSize) {
   for (int row = 0; row < 4'000; row += 7) {
     ASSERT_EQ(store->get(std::to_string(10'000 + row)).value(), std::string(6'000, 'c'));
   }
+}
+
+// Compactions run on RocksDB's threads.
+bool shrinks_below(FileSystem& files, std::uint64_t bytes) {
+  for (int look = 0; look < 6'000 && directory_bytes(files, "state") >= bytes; ++look) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  return directory_bytes(files, "state") < bytes;
+}
+
+TEST(RocksDbCheckpoints, CompactsEagerlyOnlyWhileTheDiskIsShort) {
+  constexpr std::uint64_t kStateBytes = 4'000'000;
+  MemoryFileSystem files;
+  const auto owner = open(files);
+  auto store = owner->open_store("counts-0").value();
+  auto other = owner->open_store("counts-1").value();
+  for (const std::string_view fills : {"abcde", "fghij"}) {
+    files.set_capacity(100'000'000'000);
+    for (const char fill : fills) {
+      ASSERT_TRUE(ingest_every(*store, 0, 1, std::string(1'000, fill)).ok());
+    }
+    EXPECT_GT(directory_bytes(files, "state"), 5 * kStateBytes);
+
+    files.set_capacity(100'000'000);
+    ASSERT_TRUE(ingest_one(*other, "a", "1", position_at(1)).ok());
+    EXPECT_TRUE(shrinks_below(files, kStateBytes * 3 / 2));
+    EXPECT_EQ(store->get("12345").value(), std::string(1'000, fills.back()));
+  }
+}
+
+TEST(RocksDbCheckpoints, DropsOutdatedRowsOnADiskWithRoomToo) {
+  MemoryFileSystem files;
+  const auto owner = open(files);
+  auto store = owner->open_store("counts-0").value();
+  for (int round = 0; round < 30; ++round) {
+    ASSERT_TRUE(ingest_every(*store, 0, 40, std::string(2'000, 'v')).ok());
+  }
+  EXPECT_TRUE(shrinks_below(files, std::uint64_t{14} * 200'000));
 }
 
 // Adds a run of `rows` values of 1,000 bytes to a level, as the compactions of releases to 0.4 did.

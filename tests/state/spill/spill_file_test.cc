@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -97,6 +98,29 @@ TEST_F(SpillFileTest, KeepsItsRowsInLittleMoreThanTheirSizeAndShrinks) {
   }
   EXPECT_LT(used(), 200'000U);
   EXPECT_GT(present(1'000), 980);
+}
+
+TEST_F(SpillFileTest, SweepsEagerlyOnlyWhileTheDiskIsShort) {
+  Rng rng(weir::testing::given_seed().value_or(1));
+  const auto peak_on = [&](std::uint64_t disk_bytes) {
+    files_.set_capacity(disk_bytes);
+    std::uint64_t peak = 0;
+    for (int step = 0; step < 22'000; ++step) {
+      const auto row = static_cast<int>(rng.below(10'000));
+      put(std::to_string(row), value_of(row));
+      if (step > 10'000) {  // the disk is checked after each MiB
+        peak = std::max(peak, disk_bytes - files_.disk_space("state")->available_bytes);
+      }
+    }
+    return peak;
+  };
+  fill(10'000);
+  const std::uint64_t ample = peak_on(100'000'000'000);
+  EXPECT_GT(ample, 2'000'000U);
+  EXPECT_LT(ample, 2'600'000U);
+  EXPECT_LT(peak_on(100'000'000), 1'450'000U);
+  EXPECT_GT(peak_on(100'000'000'000), 2'000'000U);
+  EXPECT_GT(present(10'000), 9'800);
 }
 
 // Few keys and many writes cause dozens of sweeps.
