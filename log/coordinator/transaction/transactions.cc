@@ -114,7 +114,7 @@ Status Transactions::start() {
     run.go_on_with(std::move(effects));
   }
   carry_out(run);
-  return finish(run);
+  return finish(run.written);
 }
 
 Status Transactions::load() {
@@ -275,8 +275,8 @@ void Transactions::finish_step(const Step& step, Run& run) {
   run.go_on_with(std::move(more));
 }
 
-Status Transactions::finish(const Run& run) {
-  for (const auto& [name, written] : run.written) {
+Status Transactions::finish(const Writes& writes) {
+  for (const auto& [name, written] : writes) {
     WEIR_TRY(await_high_watermark(written.partition, written.end, kWriteTimeout));
   }
   return Status();
@@ -315,6 +315,15 @@ Result<ProducerIdAndEpoch> Transactions::init(const std::string& transactional_i
                                               std::int32_t timeout_ms,
                                               std::optional<ProducerIdAndEpoch> known,
                                               TransactionCode* code) {
+  WEIR_TRY_ASSIGN(const Unsynced begun, init_unsynced(transactional_id, timeout_ms, known, code));
+  WEIR_TRY(finish(begun.written));
+  return begun.producer;
+}
+
+Result<Transactions::Unsynced> Transactions::init_unsynced(const std::string& transactional_id,
+                                                           std::int32_t timeout_ms,
+                                                           std::optional<ProducerIdAndEpoch> known,
+                                                           TransactionCode* code) {
   Status refused;
   // What was open is aborted by the first attempt; the next one gives the epoch.
   for (int attempt = 0; attempt < kInitAttempts; ++attempt) {
@@ -324,11 +333,11 @@ Result<ProducerIdAndEpoch> Transactions::init(const std::string& transactional_i
       core.init_producer_id({0, transactional_id, timeout_ms, known, new_id}, now, effects);
     };
     WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(init, run, code));
-    WEIR_TRY(finish(run));
     refused = answer.status();
     if (refused.ok()) {
-      return answer.producer;
+      return Unsynced{answer.producer, std::move(run.written)};
     }
+    WEIR_TRY(finish(run.written));
     if (refused.error().code() != Errc::kConcurrentTransactions) {
       break;
     }
@@ -375,10 +384,15 @@ Status Transactions::verify(const std::string& transactional_id, ProducerIdAndEp
 Result<ProducerIdAndEpoch> Transactions::end(const std::string& transactional_id,
                                              ProducerIdAndEpoch producer, bool commit,
                                              std::int16_t client_version) {
-  return end({0, transactional_id, producer, commit, client_version, std::nullopt}, nullptr);
+  WEIR_TRY_ASSIGN(
+      const Unsynced ended,
+      end_unsynced({0, transactional_id, producer, commit, client_version, std::nullopt}, nullptr));
+  WEIR_TRY(finish(ended.written));
+  return ended.producer;
 }
 
-Result<ProducerIdAndEpoch> Transactions::end(EndTransaction request, TransactionCode* code) {
+Result<Transactions::Unsynced> Transactions::end_unsynced(EndTransaction request,
+                                                          TransactionCode* code) {
   Run run;
   const auto end = [&](TransactionCoordinator& core, std::optional<ProducerId> new_id,
                        Timestamp now, TransactionEffects& effects) {
@@ -394,8 +408,7 @@ Result<ProducerIdAndEpoch> Transactions::end(EndTransaction request, Transaction
                     state_partition(request.transactional_id));
     run.note(state, state->offsets().log_end);
   }
-  WEIR_TRY(finish(run));
-  return answer.producer;
+  return Unsynced{answer.producer, std::move(run.written)};
 }
 
 std::shared_ptr<const void> Transactions::hold(const std::string& transactional_id) {
@@ -424,7 +437,7 @@ Status Transactions::tick() {
     run.go_on_with(std::move(effects));
   }
   carry_out(run);
-  return finish(run);
+  return finish(run.written);
 }
 
 std::optional<TransactionCoordinator::Description> Transactions::describe(

@@ -48,6 +48,17 @@ class TransactionTopics {
 // Threading: thread-safe. Bounds: TransactionCoordinatorOptions.
 class Transactions {
  public:
+  struct Written {
+    std::shared_ptr<Partition> partition;  // null: there is nothing to wait for
+    Offset end;
+  };
+  using Writes = std::map<TopicPartition, Written>;
+  // An answer that holds once the high watermarks have passed `written`.
+  struct Unsynced {
+    ProducerIdAndEpoch producer;
+    Writes written;
+  };
+
   Transactions(TransactionTopics& topics, const Clock& clock,
                const TransactionCoordinatorOptions& options)
       : topics_(topics), clock_(clock), core_(options) {}
@@ -80,7 +91,12 @@ class Transactions {
   // (nothing was decided); kIo, kTimedOut: the outcome is unknown, ask again or restart.
   Result<ProducerIdAndEpoch> end(const std::string& transactional_id, ProducerIdAndEpoch producer,
                                  bool commit, std::int16_t client_version = 2);
-  Result<ProducerIdAndEpoch> end(EndTransaction request, TransactionCode* code);
+
+  // init() and end() for a caller that awaits the last sync itself. They block only for earlier
+  // ones: with a `memory` partition, for new producer ids, or if init() aborts a transaction.
+  Result<Unsynced> init_unsynced(const std::string& transactional_id, std::int32_t timeout_ms,
+                                 std::optional<ProducerIdAndEpoch> known, TransactionCode* code);
+  Result<Unsynced> end_unsynced(EndTransaction request, TransactionCode* code);
 
   // The id does not expire as long as what is returned lives: its producer is in this process, and
   // idle at most. Shared, so that a producer may outlive the directory.
@@ -94,15 +110,11 @@ class Transactions {
   std::vector<TransactionCoordinator::Description> list();
 
  private:
-  struct Written {
-    std::shared_ptr<Partition> partition;  // null: there is nothing to wait for
-    Offset end;
-  };
   // One request, or one tick, on its way.
   struct Run {
     std::deque<TransactionEffect> effects;
     std::optional<TransactionAnswer> answer;
-    std::map<TopicPartition, Written> written;  // to be durable at the end
+    Writes written;  // to be durable at the end
     void go_on_with(TransactionEffects more);
     void note(const std::shared_ptr<Partition>& partition, Offset end);
   };
@@ -124,7 +136,7 @@ class Transactions {
       WEIR_REQUIRES(mutex_);
   Step append_markers(const WriteTransactionMarkers& markers, Run& run) WEIR_REQUIRES(mutex_);
   // Waits until what was written is durable. Requires: `mutex_` is not held.
-  static Status finish(const Run& run);
+  static Status finish(const Writes& writes);
   // The partitions in the order in which their markers are appended.
   static std::vector<TopicPartition> marker_order(const WriteTransactionMarkers& markers);
 

@@ -5,7 +5,6 @@
 #include "log/directory/directory_groups.h"
 #include "log/directory/log_directory.h"
 #include "log/server/broker/wire_errors.h"
-#include "log/storage/partition/await.h"
 
 #include <array>
 #include <utility>
@@ -20,9 +19,39 @@ ErrorCode transaction_code(const Status& status, TransactionCode code) {
   return code == TransactionCode::kNone ? error::kCoordinatorNotAvailable : code_of(code);
 }
 
+// Keep EndTxn from coming between the verification and the append of a TxnOffsetCommit, which would
+// leave a transaction open forever.
+using TransactionLocks = std::array<Mutex, 256>;
+
+class TransactionSyncWait final : public Wait {
+ public:
+  TransactionSyncWait(Transactions::Writes writes, Done<> done)
+      : writes_(std::move(writes)), done_(std::move(done)) {}
+
+  bool try_complete(bool is_expired) override {
+    for (; !writes_.empty(); writes_.erase(writes_.begin())) {
+      const auto& [partition, end] = writes_.begin()->second;
+      if (partition->offsets().high_watermark >= end) {
+        continue;
+      }
+      if (is_expired || !partition->health().ok()) {
+        break;
+      }
+      return false;
+    }
+    done_(writes_.empty() ? error::kNone : error::kCoordinatorNotAvailable);
+    return true;
+  }
+
+ private:
+  Transactions::Writes writes_;  // those not known to be durable
+  const Done<> done_;
+};
+
 class LocalTransactions final : public TransactionApi {
  public:
-  explicit LocalTransactions(LogDirectory& directory) : directory_(directory) {}
+  LocalTransactions(LogDirectory& directory, TransactionLocks& locks, WaitList& waits)
+      : directory_(directory), locks_(locks), waits_(waits) {}
 
   void new_producer(Done<ProducerIdAndEpoch> done) override {
     if (const Result<ProducerId> id = directory_.next_producer_id(); id.ok()) {
@@ -35,9 +64,8 @@ class LocalTransactions final : public TransactionApi {
   void init(const std::string& id, std::int32_t timeout_ms, std::optional<ProducerIdAndEpoch> known,
             Done<ProducerIdAndEpoch> done) override {
     TransactionCode code = TransactionCode::kNone;
-    const auto producer = directory_.transactions().init(id, timeout_ms, known, &code);
-    done(transaction_code(producer.status(), code),
-         producer.ok() ? *producer : ProducerIdAndEpoch());
+    auto begun = directory_.transactions().init_unsynced(id, timeout_ms, known, &code);
+    answer(std::move(begun), code, std::move(done));
   }
 
   void add_partitions(const TransactionalClient& client, std::vector<TopicPartition> partitions,
@@ -47,7 +75,7 @@ class LocalTransactions final : public TransactionApi {
                                 .partitions = std::move(partitions),
                                 .client_version = 0,
                                 .connection = client.connection});
-    done(code == error::kNone ? await_durable(kTransactionTopic, client.transactional_id) : code);
+    answer(code, kTransactionTopic, client.transactional_id, std::move(done));
   }
 
   void add_offsets(const TransactionalClient& client, const std::string& group,
@@ -60,19 +88,18 @@ class LocalTransactions final : public TransactionApi {
   }
 
   void commit_offsets(TransactionalCommit commit, Done<> done) override {
-    const ErrorCode code = append_offsets(commit);
-    done(code == error::kNone ? await_durable(kOffsetsTopic, commit.who.group) : code);
+    answer(append_offsets(commit), kOffsetsTopic, commit.who.group, std::move(done));
   }
 
   void end(const TransactionalClient& client, bool commit, std::int16_t client_version,
            Done<ProducerIdAndEpoch> done) override {
     const MutexLock lock(mutex_of(client.transactional_id));
     TransactionCode code = TransactionCode::kNone;
-    const auto next =
-        directory_.transactions().end({0, client.transactional_id, client.producer, commit,
-                                       client_version, std::nullopt, client.connection},
-                                      &code);
-    done(transaction_code(next.status(), code), next.ok() ? *next : ProducerIdAndEpoch());
+    auto next =
+        directory_.transactions().end_unsynced({0, client.transactional_id, client.producer, commit,
+                                                client_version, std::nullopt, client.connection},
+                                               &code);
+    answer(std::move(next), code, std::move(done));
   }
 
   void describe(const std::string& id, Done<ListedTransaction> done) override {
@@ -103,13 +130,41 @@ class LocalTransactions final : public TransactionApi {
   // Waits for the partition of `topic` that holds `key`. An in-process producer need not, because
   // a crash ends its transaction. A remote one commits it after the recovery, and repeats no
   // request that was acknowledged.
-  ErrorCode await_durable(std::string_view topic, const std::string& key) {
-    const auto partition =
-        directory_.partition(directory_.coordinators().host().partition_for(topic, key).value());
-    const bool is_durable =
-        partition.ok() &&
-        await_high_watermark(*partition, (*partition)->offsets().log_end, kLocalWriteTimeout).ok();
-    return is_durable ? error::kNone : error::kCoordinatorNotAvailable;
+  void answer(ErrorCode code, std::string_view topic, const std::string& key, Done<> done) {
+    if (code != error::kNone) {
+      done(code);
+      return;
+    }
+    const TopicPartition name = directory_.coordinators().host().partition_for(topic, key).value();
+    if (const auto partition = directory_.partition(name); partition.ok()) {
+      park({{name, {*partition, (*partition)->offsets().log_end}}}, std::move(done));
+    } else {
+      done(error::kCoordinatorNotAvailable);
+    }
+  }
+
+  void answer(Result<Transactions::Unsynced> result, TransactionCode code,
+              Done<ProducerIdAndEpoch> done) {
+    if (!result.ok()) {
+      done(transaction_code(result.status(), code), {});
+      return;
+    }
+    const ProducerIdAndEpoch producer = result->producer;
+    park(std::move(result->written), [producer, reply = std::move(done)](ErrorCode synced) {
+      reply(synced, synced == error::kNone ? producer : ProducerIdAndEpoch());
+    });
+  }
+
+  void park(Transactions::Writes writes, Done<> done) {
+    std::vector<std::shared_ptr<PartitionView>> partitions;
+    for (const auto& [name, written] : writes) {
+      if (written.partition->offsets().high_watermark < written.end) {
+        written.partition->start_deferred_sync();
+        partitions.push_back(written.partition);
+      }
+    }
+    waits_.add(std::make_unique<TransactionSyncWait>(std::move(writes), std::move(done)),
+               std::move(partitions), kLocalWriteTimeout);
   }
 
   ErrorCode add(const AddPartitions& request) {
@@ -145,23 +200,24 @@ class LocalTransactions final : public TransactionApi {
   }
 
   Mutex& mutex_of(const std::string& id) {
-    return mutexes_[std::hash<std::string>()(id) % mutexes_.size()];
+    return locks_[std::hash<std::string>()(id) % locks_.size()];
   }
 
   LogDirectory& directory_;
-  // Keep EndTxn from coming between the verification and the append of a TxnOffsetCommit, which
-  // would leave a transaction open forever.
-  std::array<Mutex, 256> mutexes_;
+  TransactionLocks& locks_;
+  WaitList& waits_;
 };
 
 }  // namespace
 
-std::shared_ptr<TransactionApi> transaction_api(LogDirectory& directory,
-                                                const BrokerOptions& options) {
+TransactionAccess transaction_access(LogDirectory& directory, const BrokerOptions& options) {
   if (options.cluster != nullptr) {
-    return options.cluster->coordinators().transactions();
+    return
+        [api = options.cluster->coordinators().transactions()](WaitList& /*waits*/) { return api; };
   }
-  return std::make_shared<LocalTransactions>(directory);
+  return [&directory, locks = std::make_shared<TransactionLocks>()](WaitList& waits) {
+    return std::make_shared<LocalTransactions>(directory, *locks, waits);
+  };
 }
 
 }  // namespace weir::log::broker

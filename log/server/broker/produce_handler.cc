@@ -3,7 +3,6 @@
 #include "log/format/record/batch_decoder.h"
 #include "log/format/record/compression.h"
 #include "log/server/broker/async_reply.h"
-#include "log/server/broker/local_transactions.h"
 #include "log/server/broker/request_limits.h"
 
 #include <fmt/format.h>
@@ -352,9 +351,9 @@ Outcome unconfirmed_outcome(ErrorCode code, std::int16_t version) {
 // The connection is held meanwhile, so that the producer's next batch cannot overtake these.
 class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
  public:
-  ConfirmedAppends(TransactionApi& transactions, std::string id, std::int16_t version,
-                   BatchAppender appender)
-      : transactions_(transactions),
+  ConfirmedAppends(std::shared_ptr<TransactionApi> transactions, std::string id,
+                   std::int16_t version, BatchAppender appender)
+      : transactions_(std::move(transactions)),
         id_(std::move(id)),
         version_(version),
         appender_(std::move(appender)) {}
@@ -386,20 +385,20 @@ class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
     for (const IncomingBatch& batch : batches) {
       names.push_back(batch.partition->options().name);
     }
-    transactions_.verify(id_, producer, std::move(names), 2,
-                         steps_->expect<ErrorCode>([this, &batches](ErrorCode code) {
-                           for (IncomingBatch& batch : batches) {
-                             on_answer(code, batch, kVerificationsMax);
-                           }
-                         }));
+    transactions_->verify(id_, producer, std::move(names), 2,
+                          steps_->expect<ErrorCode>([this, &batches](ErrorCode code) {
+                            for (IncomingBatch& batch : batches) {
+                              on_answer(code, batch, kVerificationsMax);
+                            }
+                          }));
   }
 
   void verify(IncomingBatch& batch, int repeats) {
-    transactions_.verify(id_, {batch.header.producer_id, batch.header.producer_epoch},
-                         {batch.partition->options().name}, 0,
-                         steps_->expect<ErrorCode>([this, &batch, repeats](ErrorCode code) {
-                           on_answer(code, batch, repeats);
-                         }));
+    transactions_->verify(id_, {batch.header.producer_id, batch.header.producer_epoch},
+                          {batch.partition->options().name}, 0,
+                          steps_->expect<ErrorCode>([this, &batch, repeats](ErrorCode code) {
+                            on_answer(code, batch, repeats);
+                          }));
   }
 
   // A marker revokes the batch's guard. In version 2 that is usually the marker of the previous
@@ -421,7 +420,7 @@ class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
     appender_.append(batch).store_in(*batch.result);
   }
 
-  TransactionApi& transactions_;
+  const std::shared_ptr<TransactionApi> transactions_;
   const std::string id_;
   const std::int16_t version_;
   BatchAppender appender_;
@@ -432,7 +431,7 @@ class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
 }  // namespace
 
 ProduceHandler::ProduceHandler(LogDirectory& directory, const BrokerOptions& options)
-    : transactions_(transaction_api(directory, options)),
+    : transactions_(transaction_access(directory, options)),
       audit_(directory.producer_audit()),
       nudges_(directory) {}
 
@@ -476,8 +475,8 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   if (unverified.empty()) {
     appender.reply(call.session.waits);
   } else {
-    std::make_shared<ConfirmedAppends>(*transactions_, *request.transactional_id, call.version,
-                                       std::move(appender))
+    std::make_shared<ConfirmedAppends>(transactions_(call.session.waits), *request.transactional_id,
+                                       call.version, std::move(appender))
         ->start(std::move(unverified), call.session.waits);
   }
 }

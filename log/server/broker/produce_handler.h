@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/coordinator/api/transaction_api.h"
 #include "log/server/broker/call.h"
+#include "log/server/broker/local_transactions.h"
 #include "log/server/broker/producer_nudges.h"
 
 namespace weir::log::broker {
@@ -15,7 +15,7 @@ class ProduceHandler {
   void produce(const protocol::ProduceRequest& request, Call& call) const;
 
  private:
-  const std::shared_ptr<TransactionApi> transactions_;
+  const TransactionAccess transactions_;
   ProducerAudit& audit_;
   const ProducerNudges nudges_;
 };

@@ -1,6 +1,5 @@
 #include "log/server/broker/transaction_handler.h"
 
-#include "log/server/broker/local_transactions.h"
 #include "log/server/broker/offset_commit.h"
 
 #include <algorithm>
@@ -113,7 +112,7 @@ protocol::ListTransactionsResponse list_response(const protocol::ListTransaction
 }  // namespace
 
 TransactionHandler::TransactionHandler(LogDirectory& directory, const BrokerOptions& options)
-    : clock_(directory.clock()), transactions_(transaction_api(directory, options)) {}
+    : clock_(directory.clock()), transactions_(transaction_access(directory, options)) {}
 
 void TransactionHandler::init_producer_id(const protocol::InitProducerIdRequest& request,
                                           Call& call) const {
@@ -129,7 +128,7 @@ void TransactionHandler::init_producer_id(const protocol::InitProducerIdRequest&
   if (!request.transactional_id) {
     if (call.access.permits(Operation::kIdempotentWrite, ResourceType::kCluster, kClusterName) ||
         call.access.allows_writing_any_topic()) {
-      transactions_->new_producer(std::move(done));
+      transactions_(call.session.waits)->new_producer(std::move(done));
     } else {
       done(error::kClusterAuthorizationFailed, {});
     }
@@ -138,10 +137,10 @@ void TransactionHandler::init_producer_id(const protocol::InitProducerIdRequest&
   } else if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
     done(error::kInvalidRequest, {});
   } else {
-    transactions_->init(
-        *request.transactional_id, request.transaction_timeout_ms,
-        request.producer_id == -1 ? std::nullopt : std::optional(producer_of(request)),
-        std::move(done));
+    transactions_(call.session.waits)
+        ->init(*request.transactional_id, request.transaction_timeout_ms,
+               request.producer_id == -1 ? std::nullopt : std::optional(producer_of(request)),
+               std::move(done));
   }
 }
 
@@ -181,8 +180,8 @@ void TransactionHandler::add_partitions(const protocol::AddPartitionsToTxnReques
   }
   const ProducerIdAndEpoch producer{ProducerId(request.v3_and_below_producer_id),
                                     ProducerEpoch(request.v3_and_below_producer_epoch)};
-  transactions_->add_partitions({id, producer, call.session.number}, std::move(partitions),
-                                std::move(done));
+  transactions_(call.session.waits)
+      ->add_partitions({id, producer, call.session.number}, std::move(partitions), std::move(done));
 }
 
 void TransactionHandler::add_offsets(const protocol::AddOffsetsToTxnRequest& request,
@@ -195,24 +194,28 @@ void TransactionHandler::add_offsets(const protocol::AddOffsetsToTxnRequest& req
     done(refusal);
     return;
   }
-  transactions_->add_offsets({request.transactional_id, producer_of(request), call.session.number},
-                             request.group_id, std::move(done));
+  transactions_(call.session.waits)
+      ->add_offsets({request.transactional_id, producer_of(request), call.session.number},
+                    request.group_id, std::move(done));
 }
 
 void TransactionHandler::commit_offsets(const protocol::TxnOffsetCommitRequest& request,
                                         Call& call) const {
   const auto store = [&](std::vector<PartitionOffset> offsets, Done<> done) {
-    transactions_->commit_offsets(
-        {request.transactional_id,
-         producer_of(request),
-         {request.group_id, request.generation_id, request.member_id, request.group_instance_id},
-         std::move(offsets),
-         transaction_version_of(call)},
-        [reply = std::move(done), knows_abortable = call.version >= 4](ErrorCode code) {
-          // Clients do not retry CONCURRENT_TRANSACTIONS in this response.
-          reply(code == error::kConcurrentTransactions ? error::kCoordinatorNotAvailable
-                                                       : client_code(code, false, knows_abortable));
-        });
+    transactions_(call.session.waits)
+        ->commit_offsets(
+            {request.transactional_id,
+             producer_of(request),
+             {request.group_id, request.generation_id, request.member_id,
+              request.group_instance_id},
+             std::move(offsets),
+             transaction_version_of(call)},
+            [reply = std::move(done), knows_abortable = call.version >= 4](ErrorCode code) {
+              // Clients do not retry CONCURRENT_TRANSACTIONS in this response.
+              reply(code == error::kConcurrentTransactions
+                        ? error::kCoordinatorNotAvailable
+                        : client_code(code, false, knows_abortable));
+            });
   };
   commit_valid_offsets<protocol::TxnOffsetCommitResponse>(
       request, check_offsets_access(request, call.access), call, store);
@@ -235,8 +238,9 @@ void TransactionHandler::end(const protocol::EndTxnRequest& request, Call& call)
     done(error::kTransactionalIdAuthorizationFailed, {});
     return;
   }
-  transactions_->end({request.transactional_id, producer_of(request), call.session.number},
-                     request.committed, transaction_version_of(call), std::move(done));
+  transactions_(call.session.waits)
+      ->end({request.transactional_id, producer_of(request), call.session.number},
+            request.committed, transaction_version_of(call), std::move(done));
 }
 
 void TransactionHandler::describe(const protocol::DescribeTransactionsRequest& request,
@@ -265,7 +269,7 @@ void TransactionHandler::describe(const protocol::DescribeTransactionsRequest& r
     } else if (ids[i].empty()) {
       reply.part(i)(error::kInvalidRequest, {});
     } else {
-      transactions_->describe(ids[i], reply.part(i));
+      transactions_(call.session.waits)->describe(ids[i], reply.part(i));
     }
   }
 }
@@ -283,7 +287,8 @@ void TransactionHandler::list(const protocol::ListTransactionsRequest& request, 
     return code == error::kNone ? list_response(request, pattern.get(), now, all, access)
                                 : ListTransactionsResponse{.error_code = code};
   };
-  transactions_->list(reply_with<std::vector<ListedTransaction>>(call, respond));
+  transactions_(call.session.waits)
+      ->list(reply_with<std::vector<ListedTransaction>>(call, respond));
 }
 
 }  // namespace weir::log::broker

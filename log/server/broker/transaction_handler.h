@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/coordinator/api/transaction_api.h"
 #include "log/server/broker/call.h"
+#include "log/server/broker/local_transactions.h"
 
 namespace weir::log::broker {
 
@@ -21,7 +21,7 @@ class TransactionHandler {
 
  private:
   const Clock& clock_;
-  const std::shared_ptr<TransactionApi> transactions_;
+  const TransactionAccess transactions_;
 };
 
 }  // namespace weir::log::broker
