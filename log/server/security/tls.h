@@ -60,7 +60,7 @@ struct TlsClientOptions {
 
 // One side of TLS on a socket, usually a non-blocking one. OpenSSL drives the socket itself because
 // asio::ssl::stream keeps about 70 KiB of buffers for each idle connection.
-// Threading: confined to one thread, on which SIGPIPE is blocked.
+// Threading: one thread at a time, on which SIGPIPE is blocked.
 // Errors: kClosed if the peer is gone, otherwise kIo.
 class TlsSession {
  public:

@@ -51,17 +51,17 @@ void Connection::start(AcceptedClient client) {
   if (const Status opened = open_stream(std::move(client.socket), client.tls); !opened.ok()) {
     close(opened.error().message());
   }
-  advance();
+  advance_later();
 }
 
 Status Connection::open_stream(Descriptor socket, const TlsContext* tls) {
-  WEIR_TRY_ASSIGN(std::unique_ptr<WatchedSocket> watched, context_.loop.watch(std::move(socket)));
+  WEIR_TRY_ASSIGN(std::unique_ptr<WatchedSocket> watched, loop_.watch(std::move(socket)));
   std::unique_ptr<TlsSession> session;
   if (tls != nullptr) {
     WEIR_TRY_ASSIGN(session, tls->accept(watched->descriptor()));
   }
-  stream_.emplace(std::move(watched), std::move(session),
-                  [this] { shared_from_this()->advance(); });
+  stream_ = std::make_shared<SocketStream>(std::move(watched), std::move(session),
+                                           [this] { shared_from_this()->advance(); });
   return {};
 }
 
@@ -100,7 +100,7 @@ void Connection::close_if_expired(MonotonicTime now) {
 void Connection::finish() {
   is_finishing_ = true;
   must_linger_ = false;
-  advance();
+  advance_later();
 }
 
 void Connection::admit() {
@@ -135,7 +135,7 @@ void Connection::ask_to_reconnect() {
 }
 
 void Connection::connect_to_broker() {
-  client_.disconnect_if = [loop = &context_.loop, weak = weak_from_this()](
+  client_.disconnect_if = [loop = &loop_, weak = weak_from_this()](
                               Duration delay, std::function<bool()> condition) {
     loop->post_after(delay, [weak, holds = std::move(condition)] {
       if (const std::shared_ptr<Connection> self = weak.lock(); self != nullptr && holds()) {
@@ -153,7 +153,11 @@ void Connection::advance() {
   if (!stream_) {
     return;
   }
-  if (const Status done = transfer(); !done.ok()) {
+  const Status done = transfer();
+  if (!stream_) {
+    return;  // another thread has closed it
+  }
+  if (!done.ok()) {
     close(done.error().code() == Errc::kClosed || lingers_since_ ? responses_.close_reason()
                                                                  : done.error().message());
     return;
@@ -191,7 +195,7 @@ void Connection::advance_later() {
   if (std::exchange(is_scheduled_, true)) {
     return;
   }
-  context_.loop.post([weak = weak_from_this()] {
+  loop_.post([weak = weak_from_this()] {
     if (const std::shared_ptr<Connection> self = weak.lock()) {
       self->is_scheduled_ = false;
       self->advance();
@@ -199,9 +203,20 @@ void Connection::advance_later() {
   });
 }
 
+template <class Call>
+auto Connection::use_stream(const Call& call) {
+  const std::shared_ptr<SocketStream> stream = stream_;
+  auto result = context_.threads.in_parallel([&] { return call(*stream); });
+  if (!stream_) {
+    result = Error(Errc::kClosed, "the connection was closed");
+  }
+  return result;
+}
+
 Status Connection::transfer() {
   if (!has_shaken_hands_) {
-    WEIR_TRY_ASSIGN(has_shaken_hands_, stream_->handshake());
+    WEIR_TRY_ASSIGN(has_shaken_hands_,
+                    use_stream([](SocketStream& stream) { return stream.handshake(); }));
     if (!has_shaken_hands_) {
       return {};
     }
@@ -225,7 +240,8 @@ Status Connection::send() {
     if (responses_.output().empty()) {
       return {};
     }
-    WEIR_TRY_ASSIGN(const std::size_t sent, stream_->write(responses_.output()));
+    const auto write = [this](SocketStream& stream) { return stream.write(responses_.output()); };
+    WEIR_TRY_ASSIGN(const std::size_t sent, use_stream(write));
     if (sent == 0) {
       return {};
     }
@@ -250,7 +266,8 @@ Status Connection::receive() {
     if (request_.allocated_bytes() == 0) {
       body_started_at_ = context_.clock.monotonic();
     }
-    const Result<std::size_t> count = stream_->read(request_.space());
+    const Result<std::size_t> count =
+        use_stream([space = request_.space()](SocketStream& stream) { return stream.read(space); });
     if (!count.ok()) {
       has_input_ended_ = true;
       return count.error().code() == Errc::kClosed ? Status() : count.status();
@@ -315,7 +332,7 @@ bool Connection::awaits_quota() {
     return false;
   }
   if (!std::exchange(has_quota_timer_, true)) {
-    context_.loop.post_after(std::min(left, kQuotaTimerMax), [weak = weak_from_this()] {
+    loop_.post_after(std::min(left, kQuotaTimerMax), [weak = weak_from_this()] {
       if (const std::shared_ptr<Connection> self = weak.lock()) {
         self->has_quota_timer_ = false;
         self->advance();
@@ -377,7 +394,7 @@ Status Connection::dispatch(const SharedSlice& frame) {
     throttle_->on_request(*request, frame.bytes.size(), context_.clock.monotonic());
   }
   broker_->submit(std::move(*request),
-                  [loop = &context_.loop, weak = weak_from_this(), ticket, charge](Reply reply) {
+                  [loop = &loop_, weak = weak_from_this(), ticket, charge](Reply reply) {
                     charge->release();
                     loop->post([weak, ticket, arrived = std::move(reply)]() mutable {
                       if (const std::shared_ptr<Connection> self = weak.lock()) {
@@ -391,7 +408,7 @@ Status Connection::dispatch(const SharedSlice& frame) {
 void Connection::dispatch_to_sasl(ResponseQueue::Ticket ticket, const SharedSlice& frame) {
   reservation_.reset();
   // The session is held weakly, so that no key is derived for a connection that was closed.
-  context_.services.sasl_executor().post([loop = &context_.loop, weak = weak_from_this(),
+  context_.services.sasl_executor().post([loop = &loop_, weak = weak_from_this(),
                                           weak_session = std::weak_ptr(sasl_), ticket, frame,
                                           delay = context_.limits.failed_authentication_delay] {
     const std::shared_ptr<SaslSession> session = weak_session.lock();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/server/socket/frame_buffer.h"
+#include "log/server/socket/network_threads.h"
 #include "log/server/socket/request_services.h"
 #include "log/server/socket/response_queue.h"
 #include "log/server/socket/socket_stream.h"
@@ -23,7 +24,8 @@ struct AcceptedClient {
 };
 
 // One client: authenticates it, passes its requests to the broker and sends the responses in order.
-// Threading: confined to the loop's thread. Callbacks from other threads hold it weakly.
+// Threading: any task of the NetworkThreads may call it. Only those of its own loop use the stream and
+// change the buffers. Callbacks from other threads hold it weakly.
 // Bounds: only Produce requests are pipelined, because the size of any other response is unknown
 // until it exists. A paused connection reads at most one more request, and only its size if the
 // request is large or memory is short. A large request stays in the socket until the owner admits it.
@@ -45,7 +47,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     virtual bool ask_for_room(Connection& connection) = 0;
   };
   struct Context {
-    EventLoop& loop;
+    NetworkThreads& threads;
     const Clock& clock;
     const ConnectionLimits& limits;
     RequestServices& services;
@@ -53,7 +55,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
 
   // `context` outlives the connection.
-  explicit Connection(const Context& context) : context_(context) {}
+  explicit Connection(const Context& context) : context_(context), loop_(context.threads.next()) {}
 
   // The callers of these four keep the connection alive until they return.
   void start(AcceptedClient client);
@@ -84,6 +86,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ask_to_reconnect();
   void advance();
   void advance_later();
+  // Runs `call(stream)` in parallel with other connections. Errors: kClosed if one has closed this.
+  template <class Call>
+  auto use_stream(const Call& call);
   Status transfer();
   Status send();
   Status receive();
@@ -105,9 +110,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void on_reply(ResponseQueue::Ticket ticket, Reply reply);
 
   const Context& context_;
+  EventLoop& loop_;
   ClientInfo client_;
   std::string peer_;
-  std::optional<SocketStream> stream_;        // empty once closed
+  std::shared_ptr<SocketStream> stream_;      // null once closed; shared with use_stream()
   std::shared_ptr<SaslSession> sasl_;         // set during an authentication
   std::shared_ptr<BrokerConnection> broker_;  // set once authenticated
   std::optional<ClientThrottle> throttle_;    // the same, unless the client is attached

@@ -27,9 +27,9 @@ std::size_t descriptors_for_connections() {
 
 }  // namespace
 
-ConnectionSet::ConnectionSet(EventLoop& loop, const Clock& clock, const ConnectionLimits& limits,
-                             RequestServices& services)
-    : context_{.loop = loop,
+ConnectionSet::ConnectionSet(NetworkThreads& threads, const Clock& clock,
+                             const ConnectionLimits& limits, RequestServices& services)
+    : context_{.threads = threads,
                .clock = clock,
                .limits = limits,
                .services = services,
@@ -208,7 +208,7 @@ void ConnectionSet::schedule_sweep() {
       std::min({limits.idle_timeout, limits.stall_timeout, limits.authentication_timeout});
   const Duration period =
       std::clamp<Duration>(shortest / 4, std::chrono::milliseconds(10), std::chrono::seconds(1));
-  context_.loop.post_after(period, [this] {
+  context_.threads.first().post_after(period, [this] {
     is_sweep_scheduled_ = false;
     const MonotonicTime now = context_.clock.monotonic();
     for (const std::shared_ptr<Connection>& connection : snapshot()) {

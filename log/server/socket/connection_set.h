@@ -17,11 +17,11 @@ namespace weir::log {
 // Owns the open connections and enforces the limits that concern all of them.
 // Bounds: large requests of each kind are admitted in turn while they take less than their part of
 // the memory of all connections. The last one may exceed that, so that any permitted size fits.
-// Threading: confined to the loop's thread, except for collect() and is_drained().
+// Threading: confined to the tasks of `threads`, except for collect() and is_drained().
 class ConnectionSet final : private Connection::Owner {
  public:
   // The arguments outlive the set.
-  ConnectionSet(EventLoop& loop, const Clock& clock, const ConnectionLimits& limits,
+  ConnectionSet(NetworkThreads& threads, const Clock& clock, const ConnectionLimits& limits,
                 RequestServices& services);
 
   void add(AcceptedClient client);

@@ -25,28 +25,38 @@ namespace {
 using AsioContext = boost::asio::io_context;
 using AsioDescriptor = boost::asio::posix::basic_stream_descriptor<AsioContext::executor_type>;
 
+void run_in_turn(Mutex* turn, const EventLoop::Task& task) {
+  if (turn == nullptr) {
+    task();
+    return;
+  }
+  const MutexLock lock(*turn);
+  task();
+}
+
 class AsioSocket final : public WatchedSocket {
  public:
-  explicit AsioSocket(AsioDescriptor socket) : socket_(std::move(socket)) {}
+  AsioSocket(AsioDescriptor socket, Mutex* turn) : socket_(std::move(socket)), turn_(turn) {}
 
   int descriptor() override { return socket_.native_handle(); }
   void when(Readiness readiness, std::function<void()> task) override {
     socket_.async_wait(
         readiness == Readiness::kReadable ? AsioDescriptor::wait_read : AsioDescriptor::wait_write,
-        [ready = std::move(task)](const boost::system::error_code& failed) {
+        [turn = turn_, ready = std::move(task)](const boost::system::error_code& failed) {
           if (failed != boost::asio::error::operation_aborted) {
-            ready();
+            run_in_turn(turn, ready);
           }
         });
   }
 
  private:
   AsioDescriptor socket_;
+  Mutex* const turn_;
 };
 
 class AsioLoop final : public EventLoop {
  public:
-  AsioLoop() : work_(io_.get_executor()) {
+  explicit AsioLoop(Mutex* turn) : turn_(turn), work_(io_.get_executor()) {
     // Creates the reactor now, so that a lack of descriptors is an error of start().
     const AsioDescriptor first(io_.get_executor());
     thread_ = std::thread([this] { run(); });
@@ -66,13 +76,15 @@ class AsioLoop final : public EventLoop {
     thread_.join();
   }
 
-  void post(Task task) override { boost::asio::post(io_, std::move(task)); }
+  void post(Task task) override {
+    boost::asio::post(io_, [this, due = std::move(task)] { run_in_turn(turn_, due); });
+  }
 
   void post_after(Duration delay, Task task) override {
     auto timer = std::make_unique<boost::asio::steady_timer>(io_, delay);
     boost::asio::steady_timer& alarm = *timer;
-    alarm.async_wait([owner = std::move(timer),
-                      due = std::move(task)](const boost::system::error_code&) { due(); });
+    alarm.async_wait([this, owner = std::move(timer), due = std::move(task)](
+                         const boost::system::error_code&) { run_in_turn(turn_, due); });
   }
 
   Result<std::unique_ptr<WatchedSocket>> watch(Descriptor socket) override {
@@ -82,7 +94,7 @@ class AsioLoop final : public EventLoop {
       return Error(Errc::kIo, fmt::format("cannot watch a socket: {}", failed.message()));
     }
     weir::internal::withhold_from_children(socket.release());
-    return std::unique_ptr<WatchedSocket>(std::make_unique<AsioSocket>(std::move(watched)));
+    return std::unique_ptr<WatchedSocket>(std::make_unique<AsioSocket>(std::move(watched), turn_));
   }
 
  private:
@@ -100,6 +112,7 @@ class AsioLoop final : public EventLoop {
     }
   }
 
+  Mutex* const turn_;
   AsioContext io_{1};
   boost::asio::executor_work_guard<AsioContext::executor_type> work_;
   std::thread thread_;
@@ -107,10 +120,10 @@ class AsioLoop final : public EventLoop {
 
 }  // namespace
 
-Result<std::unique_ptr<EventLoop>> EventLoop::start() {
+Result<std::unique_ptr<EventLoop>> EventLoop::start(Mutex* turn) {
   weir::internal::keep_standard_descriptors();
   try {
-    return std::unique_ptr<EventLoop>(std::make_unique<AsioLoop>());
+    return std::unique_ptr<EventLoop>(std::make_unique<AsioLoop>(turn));
   } catch (const std::exception& thrown) {
     return Error(Errc::kIo, fmt::format("cannot start the server: {}; raise the limits on open "
                                         "files and threads",

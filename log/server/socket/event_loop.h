@@ -4,6 +4,7 @@
 
 #include <weir/runtime/clock.h>
 #include <weir/runtime/result.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <functional>
 #include <memory>
@@ -14,7 +15,7 @@ enum class Readiness { kReadable, kWritable };
 
 // A non-blocking socket that is registered with an EventLoop. Destroying it closes the socket, but
 // a task that was already due may still run.
-// Threading: confined to the loop's thread while that runs.
+// Threading: one thread at a time.
 class WatchedSocket {
  public:
   virtual ~WatchedSocket() = default;
@@ -23,14 +24,14 @@ class WatchedSocket {
   virtual void when(Readiness readiness, std::function<void()> task) = 0;
 };
 
-// The thread that serves all sockets. SIGPIPE is blocked on it. Its tasks must not block.
-// Threading: post() and post_after() are thread-safe.
+// A thread that serves sockets. SIGPIPE is blocked on it. Its tasks must not block.
+// Threading: post(), post_after() and watch() are thread-safe.
 class EventLoop {
  public:
   using Task = std::function<void()>;
 
-  // Errors: kIo.
-  static Result<std::unique_ptr<EventLoop>> start();
+  // Each task runs with `turn` held, unless that is null. It outlives the loop. Errors: kIo.
+  static Result<std::unique_ptr<EventLoop>> start(Mutex* turn = nullptr);
   // Drops the tasks that have not run. Requires: no WatchedSocket is left.
   virtual ~EventLoop() = default;
 

@@ -67,7 +67,7 @@ constexpr Counterpart kCounterparts[] = {
     {"remote.log.storage.manager.* remote.log.metadata.*",
      "tiered storage needs no plugin; give the bucket in the weir.remote settings"},
     {"log.flush.scheduler.interval.ms", "the topic setting weir.durability decides when to sync"},
-    {"num.network.threads num.recovery.threads.per.data.dir num.replica.fetchers "
+    {"num.recovery.threads.per.data.dir num.replica.fetchers "
      "background.threads log.cleaner.threads log.cleaner.io.buffer.* socket.send.buffer.bytes "
      "socket.receive.buffer.bytes replica.socket.receive.buffer.bytes",
      "it only sizes Kafka's threads or buffers, so you can remove it"},

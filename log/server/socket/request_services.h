@@ -16,7 +16,7 @@ enum class RequestKind : std::uint8_t { kProduce, kOther };
 
 // What connections hand their requests to, with the threads that may block. The broker and its
 // threads start on first use, because most processes that hold a directory never get a client.
-// Threading: confined to the loop's thread while that runs.
+// Threading: confined to the tasks of the NetworkThreads while they run.
 class RequestServices {
  public:
   // Both arguments outlive the object.

@@ -49,6 +49,7 @@ struct ServerSettings : NodeSettings {
   bool auto_create_topics = false;
   std::int64_t partitions = 1;
   std::int64_t fetch_bytes = 55 << 20;
+  std::int64_t network_threads = 3;
   std::int64_t io_threads = 4;
   std::int64_t coordination_threads = 8;
 };
@@ -137,6 +138,8 @@ constexpr std::array kServerProperties{
                    "Partitions of a topic that is created without a count."),
     number_setting("fetch.max.bytes", &ServerSettings::fetch_bytes, 1024, INT32_MAX,
                    "Maximum bytes of records in a fetch response, except for its first batch."),
+    number_setting("num.network.threads", &ServerSettings::network_threads, 1, 256,
+                   "Threads for client sockets and TLS."),
     number_setting("num.io.threads", &ServerSettings::io_threads, 1, 256,
                    "Threads that append and read."),
     number_setting("weir.coordination.threads", &ServerSettings::coordination_threads, 1, 256,
@@ -259,6 +262,7 @@ Status configure_limits(const ServerSettings& settings, ServerConfig& config) {
                    .session_lifetime = milliseconds(settings.reauthentication_ms),
                    .quota_burst = std::chrono::seconds((settings.quota_windows - 1) *
                                                        settings.quota_window_seconds)};
+  config.network_threads = static_cast<std::size_t>(settings.network_threads);
   config.storage_threads = static_cast<int>(settings.io_threads);
   config.coordination_threads = static_cast<int>(settings.coordination_threads);
   return {};

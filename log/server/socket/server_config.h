@@ -36,6 +36,7 @@ struct ServerConfig {
   std::optional<TlsOptions> tls;  // set if a listener uses TLS
   std::string users_file;         // not empty if a listener uses SASL
   std::vector<std::string> sasl_mechanisms;
+  std::size_t network_threads = 1;
   int storage_threads = 0;
   int coordination_threads = 0;
   BrokerOptions broker;

@@ -32,28 +32,29 @@ std::string directory_problems(const LogDirectory& directory) {
 
 Result<std::unique_ptr<SocketServer>> SocketServer::bind(LogDirectory& directory,
                                                          ServerConfig config) {
-  WEIR_TRY_ASSIGN(std::unique_ptr<EventLoop> loop, EventLoop::start());
+  WEIR_TRY_ASSIGN(std::unique_ptr<NetworkThreads> threads,
+                  NetworkThreads::start(config.network_threads));
   std::unique_ptr<SocketServer> server(
-      new SocketServer(directory, std::move(config), std::move(loop)));
+      new SocketServer(directory, std::move(config), std::move(threads)));
   WEIR_TRY(server->open_listeners());
   return server;
 }
 
 SocketServer::SocketServer(LogDirectory& directory, ServerConfig config,
-                           std::unique_ptr<EventLoop> loop)
+                           std::unique_ptr<NetworkThreads> threads)
     : directory_(directory),
       config_(std::move(config)),
-      loop_(std::move(loop)),
+      threads_(std::move(threads)),
       services_(directory, config_),
-      connections_(*loop_, directory.clock(), config_.limits, services_) {
+      connections_(*threads_, directory.clock(), config_.limits, services_) {
   config_.broker.metrics = &metrics_;
 }
 
-// The loop object outlives the broker, whose last replies are posted to it and dropped.
+// The loops outlive the broker, whose last replies are posted to them and dropped.
 SocketServer::~SocketServer() {
   http_.reset();
   socket_file_.reset();
-  loop_->stop([this] {
+  threads_->stop([this] {
     listeners_.clear();
     connections_.close_all();
   });
@@ -92,7 +93,7 @@ Status SocketServer::serve(ClusterNode* cluster, std::function<std::string()> pr
     }
   }
   for (const std::unique_ptr<Listener>& listener : listeners_) {
-    loop_->post([this, started = listener.get()] {
+    threads_->first().post([this, started = listener.get()] {
       started->start(
           {.accept = [this](AcceptedClient client) { connections_.add(std::move(client)); },
            .warn = [this](const std::string& message) { connections_.warn(message); }});
@@ -106,7 +107,7 @@ void SocketServer::collect_metrics(std::vector<MetricSample>& samples) const {
 }
 
 void SocketServer::drain(Duration timeout) {
-  loop_->post([this] { connections_.drain(); });
+  threads_->first().post([this] { connections_.drain(); });
   const MonotonicTime deadline = system_clock().monotonic() + timeout;
   for (Notifier pause; !connections_.is_drained() && system_clock().monotonic() < deadline;) {
     pause.wait(0, std::chrono::milliseconds(2));
@@ -125,7 +126,7 @@ Status SocketServer::open_listeners() {
   }
   std::string bound;
   for (const ListenerConfig& wanted : config_.listeners) {
-    WEIR_TRY_ASSIGN(auto listener, Listener::open_tcp(*loop_, wanted, tls_.get()));
+    WEIR_TRY_ASSIGN(auto listener, Listener::open_tcp(threads_->first(), wanted, tls_.get()));
     addresses_.push_back(listener->address());
     bound += fmt::format("{}{}://{}", bound.empty() ? "" : ",", wanted.name, addresses_.back());
     listeners_.push_back(std::move(listener));
@@ -154,7 +155,7 @@ Status SocketServer::open_http(std::function<std::string()> problems) {
 
 Status SocketServer::open_attach_socket() {
   WEIR_TRY_ASSIGN(Descriptor socket, socket_file_.emplace().listen(directory_.layout().root));
-  WEIR_TRY_ASSIGN(auto listener, Listener::open_attached(*loop_, std::move(socket)));
+  WEIR_TRY_ASSIGN(auto listener, Listener::open_attached(threads_->first(), std::move(socket)));
   listeners_.push_back(std::move(listener));
   return {};
 }

@@ -42,7 +42,8 @@ class SocketServer final : public weir::internal::HostOwned, public Server {
   void collect_metrics(std::vector<MetricSample>& samples) const override;
 
  private:
-  SocketServer(LogDirectory& directory, ServerConfig config, std::unique_ptr<EventLoop> loop);
+  SocketServer(LogDirectory& directory, ServerConfig config,
+               std::unique_ptr<NetworkThreads> threads);
   Status open_listeners();
   Status open_http(std::function<std::string()> problems);
   Status open_attach_socket();
@@ -51,7 +52,7 @@ class SocketServer final : public weir::internal::HostOwned, public Server {
   LogDirectory& directory_;
   MetricsRegistry metrics_;
   ServerConfig config_;
-  const std::unique_ptr<EventLoop> loop_;
+  const std::unique_ptr<NetworkThreads> threads_;
   std::unique_ptr<TlsContext> tls_;
   RequestServices services_;
   ConnectionSet connections_;

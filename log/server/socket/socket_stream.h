@@ -14,7 +14,7 @@ namespace weir::log {
 
 // The bytes of one connection, with or without TLS. No call blocks: one that can make no progress
 // returns 0 or false, and `on_ready` runs when it is worth repeating.
-// Threading: confined to the loop's thread.
+// Threading: used on the loop's thread. Any task that takes turns with it may create or destroy it.
 // Errors: kClosed if the peer is gone, otherwise kIo.
 class SocketStream {
  public:

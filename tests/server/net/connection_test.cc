@@ -9,8 +9,10 @@
 
 #include <atomic>
 #include <future>
+#include <latch>
 #include <poll.h>
 #include <sys/resource.h>
+#include <thread>
 
 namespace weir::log::connection_test {
 
@@ -67,9 +69,11 @@ class ServerConnection : public net_testing::ServedLog {
   }
   // Returns when the server has read what it will of the bytes sent so far. Needs no broker.
   static void await_reads(const std::string& address) {
-    const RawClient client(address);
-    client.send(size_prefix(0));
-    EXPECT_EQ(client.receive(), std::nullopt);
+    for (int network_thread = 0; network_thread < 3; ++network_thread) {
+      const RawClient client(address);
+      client.send(size_prefix(0));
+      EXPECT_EQ(client.receive(), std::nullopt);
+    }
   }
   std::string warnings() {
     server_.reset();
@@ -141,9 +145,11 @@ TEST_F(ServerConnection, ABadRequestClosesOnlyItsConnection) {
 TEST_F(ServerConnection, LimitsTheRateOfWarnings) {
   const std::string address = serve();
   for (int i = 0; i < 100; ++i) {
-    const RawClient client(address);
-    client.send(size_prefix(0));
-    EXPECT_EQ(client.receive(), std::nullopt);
+    for (int network_thread = 0; network_thread < 3; ++network_thread) {
+      const RawClient client(address);
+      client.send(size_prefix(0));
+      EXPECT_EQ(client.receive(), std::nullopt);
+    }
   }
   const std::string text = warnings();
   EXPECT_LT(std::ranges::count(text, '\n'), 50);
@@ -384,6 +390,32 @@ TEST_F(ServerConnection, AcceptsAgainAfterRunningOutOfDescriptors) {
   EXPECT_EQ(connected, 0);
   EXPECT_EQ(warned, std::future_status::ready);
   EXPECT_TRUE(RawClient(address).is_served());
+}
+
+// The first thread closes connections that the others are reading and writing.
+TEST_F(ServerConnection, StopsWhileSeveralThreadsTransfer) {
+  constexpr int kClients = 8;
+  const std::string value(300'000, 'x');
+  append(*log_, value);
+  for (const char* threads : {"1", "2", "5", "8"}) {
+    const std::string address = serve({{"num.network.threads", threads}});
+    std::latch served(kClients);
+    const auto fetch_until_closed = [&] {
+      const RawClient client(address);
+      EXPECT_TRUE(client.is_served());
+      served.count_down();
+      while (client.send(request_bytes(fetch_everything(), 4))) {
+        EXPECT_NE(client.receive().value_or(value).find(value), std::string::npos);
+      }
+    };
+    std::vector<std::jthread> clients(kClients);
+    for (std::jthread& client : clients) {
+      client = std::jthread(fetch_until_closed);
+    }
+    served.wait();
+    server_.reset();
+    EXPECT_EQ(MemoryBudget::process().used(MemoryUse::kConnections), 0U);
+  }
 }
 
 TEST_F(ServerConnection, StopsWithRequestsInFlight) {
