@@ -7,6 +7,7 @@
 #include <weir/state/row_key.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <iterator>
 #include <vector>
@@ -14,9 +15,10 @@
 namespace weir::state {
 namespace {
 
-// The sizes of the containers' nodes, with allocator overhead.
+// The sizes of the containers' nodes and slots, with allocator overhead.
 constexpr std::size_t kIndexBytesPerRow = 64;
-constexpr std::size_t kIndexBytesPerKey = 120;
+constexpr std::size_t kIndexBytesPerKey = 64;
+constexpr std::size_t kIndexBytesPerMap = 64;
 
 constexpr std::size_t kFetchRowsMax = 1024;
 constexpr std::size_t kFetchBytesMax = 256U << 10U;
@@ -29,8 +31,7 @@ class KeyIndex::Page {
  public:
   // The buffer starts with a copy of the key, because the visitor may overwrite the original.
   // Reverse fetches start with one row, because most of them look for the latest one.
-  Page(const KeyIndex& index, ByteView key, const TimeRange& range, ReadView view,
-       std::string& buffer)
+  Page(KeyIndex& index, ByteView key, const TimeRange& range, ReadView view, std::string& buffer)
       : index_(index),
         store_(index.store_),
         buffer_(buffer.assign(key)),
@@ -44,9 +45,15 @@ class KeyIndex::Page {
   Status fill() {
     const internal::FairMutex::Lock latch(store_.latch_);
     WEIR_TRY(open_stored());
-    if (const auto found = index_.keys_.find(key()); found != index_.keys_.end()) {
-      const auto begin = found->second.lower_bound(first_);
-      const auto end = found->second.upper_bound(last_);
+    const Key* const found = index_.find(key(), KeyValueStore::hash(key()));
+    if (found != nullptr && found->rows == nullptr) {
+      const std::array only{std::pair(index_.position_in(*found->any), found->any)};
+      if (only[0].first >= first_ && only[0].first <= last_) {
+        WEIR_TRY(merge(only.begin(), only.end()));
+      }
+    } else if (found != nullptr) {
+      const auto begin = found->rows->lower_bound(first_);
+      const auto end = found->rows->upper_bound(last_);
       WEIR_TRY(reverse_ ? merge(std::reverse_iterator(end), std::reverse_iterator(begin))
                         : merge(begin, end));
     }
@@ -168,7 +175,7 @@ class KeyIndex::Page {
     return {};
   }
 
-  const KeyIndex& index_;
+  KeyIndex& index_;
   KeyValueStore& store_;
   std::string& buffer_;
   const std::size_t key_size_;
@@ -185,6 +192,16 @@ class KeyIndex::Page {
 
 KeyIndex::Position KeyIndex::position_of(const TimedRow& row) const {
   return {row.time, kind_ == StoreKind::kSession ? row.start : std::int64_t{row.sequence}};
+}
+
+KeyIndex::Position KeyIndex::position_in(const Entry& entry) const {
+  return position_of(parse_row_key(kind_, KeyValueStore::key(entry)));
+}
+
+KeyIndex::Key* KeyIndex::find(ByteView key, std::uint64_t hash) {
+  return keys_.find(hash, [&](const Key& known) {
+    return KeyValueStore::key(*known.any).substr(row_prefix_size(kind_)) == key;
+  });
 }
 
 TimedRow KeyIndex::row_at(ByteView key, const Position& position) const {
@@ -210,35 +227,45 @@ void KeyIndex::update(Entry& entry) {
     return;
   }
   const TimedRow row = parse_row_key(kind_, KeyValueStore::key(entry));
-  auto found = keys_.find(row.key);
-  if (found == keys_.end()) {
-    found = keys_.try_emplace(std::string(row.key)).first;
-    bytes_ += kIndexBytesPerKey + row.key.size();
+  const std::uint64_t hash = KeyValueStore::hash(row.key);
+  if (Key* const found = find(row.key, hash); found == nullptr) {
+    keys_.insert(hash, {.any = &entry});
+    bytes_ += kIndexBytesPerKey;
+  } else {
+    if (found->rows == nullptr) {
+      found->rows = std::make_unique<Rows>(Rows{{position_in(*found->any), found->any}});
+      bytes_ += kIndexBytesPerMap + kIndexBytesPerRow;
+    }
+    found->rows->emplace_hint(found->rows->end(), position_of(row), &entry);
+    bytes_ += kIndexBytesPerRow;
   }
-  found->second.emplace_hint(found->second.end(), position_of(row), &entry);
-  bytes_ += kIndexBytesPerRow;
   entry.flags |= Entry::kIndexed;
 }
 
 void KeyIndex::remove(Entry& entry) {
   const TimedRow row = parse_row_key(kind_, KeyValueStore::key(entry));
-  const auto found = keys_.find(row.key);
-  found->second.erase(position_of(row));
-  bytes_ -= kIndexBytesPerRow;
-  if (found->second.empty()) {
+  Key* const found = find(row.key, KeyValueStore::hash(row.key));
+  WEIR_ASSERT(found != nullptr);
+  if (found->rows != nullptr) {
+    found->rows->erase(position_of(row));
+    bytes_ -= kIndexBytesPerRow + (found->rows->empty() ? kIndexBytesPerMap : 0);
+  }
+  if (found->rows == nullptr || found->rows->empty()) {
     keys_.erase(found);
-    bytes_ -= kIndexBytesPerKey + row.key.size();
+    bytes_ -= kIndexBytesPerKey;
+  } else if (found->any == &entry) {
+    found->any = found->rows->rbegin()->second;
   }
   entry.clear_flag(Entry::kIndexed);
 }
 
 void KeyIndex::clear() {
-  keys_.clear();
+  keys_ = {};
   bytes_ = 0;
 }
 
 Status KeyIndex::fetch(ByteView key, const TimeRange& range, ReadView view, std::string& buffer,
-                       const RowVisitor& visit) const {
+                       const RowVisitor& visit) {
   Page page(*this, key, range, view, buffer);
   do {
     WEIR_TRY(page.fill());

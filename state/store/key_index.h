@@ -1,10 +1,12 @@
 #pragma once
 
+#include "state/store/tagged_table.h"
+
 #include <weir/state/key_value_store.h>
 
 #include <map>
+#include <memory>
 #include <string>
-#include <unordered_map>
 #include <utility>
 
 namespace weir::state {
@@ -35,22 +37,26 @@ class KeyIndex {
 
   // Copies rows into `buffer` a page at a time and visits them without the latch.
   Status fetch(ByteView key, const TimeRange& range, ReadView view, std::string& buffer,
-               const RowVisitor& visit) const;
+               const RowVisitor& visit);
 
  private:
   class Page;
   using Position = std::pair<Timestamp, std::int64_t>;  // time, then session start or sequence
   using Rows = std::map<Position, const Entry*>;
-  struct Hash : std::equal_to<> {  // the base class enables lookups by ByteView
-    std::size_t operator()(ByteView key) const { return KeyValueStore::hash(key); }
+  // A key with one row, as in a join on unique keys, allocates nothing.
+  struct Key {
+    const Entry* any = nullptr;       // one of its rows, which holds the key's bytes
+    std::unique_ptr<Rows> rows = {};  // all of them; null until there is a second one
   };
 
+  Key* find(ByteView key, std::uint64_t hash);
+  Position position_in(const Entry& entry) const;
   Position position_of(const TimedRow& row) const;
   TimedRow row_at(ByteView key, const Position& position) const;
 
   KeyValueStore& store_;
   const StoreKind kind_;
-  std::unordered_map<std::string, Rows, Hash, std::equal_to<>> keys_;
+  TaggedTable<Key> keys_;
   std::size_t bytes_ = 0;
 };
 
