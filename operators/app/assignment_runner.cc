@@ -141,7 +141,7 @@ void AssignmentRunner::decide() {
     if (std::optional<TaskClaims::Outlook> outlook = state.claims.decide()) {
       share_frontiers_among(outlook->view, state);
       state.outlook = std::make_shared<const TaskClaims::Outlook>(*std::move(outlook));
-      failing_since_.reset();
+      failures_.end();
     } else if (state.outlook != nullptr && state.outlook->view.is_stable) {
       TaskClaims::Outlook outdated = *state.outlook;
       outdated.view.is_stable = false;
@@ -156,16 +156,20 @@ void AssignmentRunner::decide() {
   }
 }
 
-// A new reader makes the others repeat their reports.
+// A new reader makes the others repeat their reports. The first time needs no warning, because a
+// member that has stopped is silent until its session times out.
 void AssignmentRunner::recall_silent_members() {
   const MonotonicTime now = core_.now();
   if (silent_.empty()) {
     heard_all_at_ = now;
+    has_recalled_ = false;
   } else if (now - heard_all_at_ >= kAssignmentWarningInterval) {
-    WEIR_WARN(
-        "no task can move until these members have reported their tasks or left the group; see "
-        "their logs application={} members={}",
-        core_.options().application_id, fmt::join(silent_, ","));
+    if (std::exchange(has_recalled_, true)) {
+      WEIR_WARN(
+          "no task can move until these members have reported their tasks or left the group; see "
+          "their logs application={} members={}",
+          core_.options().application_id, fmt::join(silent_, ","));
+    }
     close();
   }
 }
@@ -190,8 +194,6 @@ void AssignmentRunner::handle(Error error) {
   close();
   const AppOptions& options = core_.options();
   const MonotonicTime now = core_.now();
-  const MonotonicTime since = failing_since_.value_or(now);
-  failing_since_ = since;
   retry_at_ = now + kAssignmentRetry;
   if (error.code() == Errc::kUnauthorized) {
     WEIR_WARN(
@@ -202,7 +204,7 @@ void AssignmentRunner::handle(Error error) {
     retry_at_ = MonotonicTime::max();
     core_.peers().renounce_claims();
   } else if (is_fatal(error.code()) ||
-             now - since >= std::chrono::milliseconds(options.task_timeout_ms)) {
+             failures_.add(now, std::chrono::milliseconds(options.task_timeout_ms))) {
     core_.fail(std::move(error).with_context("divide the tasks among the instances through topic " +
                                              assignment_topic_name(options.application_id)));
   } else if (now >= next_warning_) {

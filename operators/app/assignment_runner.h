@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/app_core.h"
+#include "operators/app/failure_streak.h"
 #include "operators/app/runner.h"
 #include "operators/instances/assignment_topic.h"
 
@@ -49,7 +50,8 @@ class AssignmentRunner final : public Runner {
   MonotonicTime next_warning_{};
   std::vector<std::string> silent_;  // the members for whose reports the last decision waited
   MonotonicTime heard_all_at_{};
-  std::optional<MonotonicTime> failing_since_;
+  FailureStreak failures_;
+  bool has_recalled_ = false;
   bool is_leaving_ = false;
   bool is_stopped_ = false;
 };

@@ -89,7 +89,7 @@ void GlobalRunner::step(Duration timeout) {
       return;
     }
   }
-  failing_since_.reset();
+  failures_.end();
   if (core_.now() - checkpointed_at_ >=
       std::chrono::milliseconds(core_.options().checkpoint_interval_ms)) {
     checkpoint();
@@ -109,10 +109,9 @@ void GlobalRunner::checkpoint() {
 void GlobalRunner::handle(GlobalReplica& replica, Error error) {
   const std::string& name = replica.store().options().name;
   const MonotonicTime now = core_.now();
-  failing_since_ = failing_since_.value_or(now);
   retry_at_ = now + kGlobalRetryInterval;
   if (replica.context().failed() || is_fatal(error.code()) ||
-      now - *failing_since_ >= std::chrono::milliseconds(core_.options().task_timeout_ms)) {
+      failures_.add(now, std::chrono::milliseconds(core_.options().task_timeout_ms))) {
     core_.fail(std::move(error).with_context("update global store " + name));
   } else {
     WEIR_WARN("global store update failed; retrying store={} error=\"{}\"", name,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/app_core.h"
+#include "operators/app/failure_streak.h"
 #include "operators/app/runner.h"
 #include "operators/join/global_replica.h"
 #include "operators/query/store_registry.h"
@@ -41,7 +42,7 @@ class GlobalRunner final : public Runner {
   std::vector<std::unique_ptr<GlobalReplica>> replicas_;
   std::deque<SerdeRetry> retries_;  // by replica
   std::vector<MetricsRegistry::Handle> metrics_;
-  std::optional<MonotonicTime> failing_since_;
+  FailureStreak failures_;
   MonotonicTime retry_at_{};
   MonotonicTime checkpointed_at_{};
   bool is_stopped_ = false;

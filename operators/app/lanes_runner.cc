@@ -184,8 +184,8 @@ Status LanesRunner::run(Duration timeout) {
   WEIR_TRY(processor_->run_once(timeout));
   WEIR_TRY(publish());
   WEIR_TRY(order_->step());
-  if (failing_since_.has_value() && has_caught_up()) {
-    failing_since_.reset();
+  if (failures_.is_open() && has_caught_up()) {
+    failures_.end();
   }
   if (is_starting_ && processor_->starting_partitions() == 0) {
     is_starting_ = false;
@@ -207,7 +207,7 @@ Status LanesRunner::publish() {
   if (commits != published_commits_) {
     published_commits_ = commits;
     order_->committed();
-    failing_since_.reset();
+    failures_.end();
     const std::string group =
         lanes_group(core_.options().application_id, core_.plan().nodes[*sub_topology_.lanes]);
     WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> committed,
@@ -240,9 +240,8 @@ bool LanesRunner::has_caught_up() const {
 void LanesRunner::handle(Error error) {
   const MonotonicTime now = core_.now();
   const auto timeout = std::chrono::milliseconds(core_.options().task_timeout_ms);
-  failing_since_ = failing_since_.value_or(now);
   error = std::move(error).with_context("lanes " + core_.plan().nodes[*sub_topology_.lanes].name);
-  if (is_fatal(error.code()) || now - *failing_since_ >= timeout) {
+  if (is_fatal(error.code()) || failures_.add(now, timeout)) {
     core_.fail(std::move(error));
     return;
   }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/app_core.h"
+#include "operators/app/failure_streak.h"
 #include "operators/app/lanes_order.h"
 #include "operators/app/lanes_status.h"
 #include "operators/app/runner.h"
@@ -62,7 +63,7 @@ class LanesRunner final : public Runner {
   MetricsRegistry::Handle session_metrics_;  // of processor_
   std::map<TopicPartition, Offset> published_;
   std::uint64_t published_commits_ = 0;
-  std::optional<MonotonicTime> failing_since_;
+  FailureStreak failures_;
   MonotonicTime retry_at_{};
   MonotonicTime opened_at_{};
   bool is_starting_ = false;  // processor_ has yet to restore its first partitions

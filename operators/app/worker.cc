@@ -186,7 +186,7 @@ Status Worker::run(Duration timeout) {
     return process(timeout);
   }
   if (was_complete) {
-    failing_since_.reset();
+    failures_.end();
   }
   core_.wait_for_news(timeout);
   return {};
@@ -403,9 +403,9 @@ Status Worker::process(Duration timeout) {
   // After a restart, loading the stores gets as much time as processing.
   WEIR_TRY(tasks_.maintain(std::min(Duration(now - began), pacer_.until_due(core_.now()))));
   // The error may recur once the records are fetched again, or a store has loaded the same key.
-  if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
+  if (failures_.is_open() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
       !tasks_.is_warming()) {
-    failing_since_.reset();
+    failures_.end();
   }
   return {};
 }
@@ -419,7 +419,7 @@ Status Worker::commit() {
       WEIR_TRY(task->continues_release() ? task->continue_release() : Status());
     }
     WEIR_TRY(commit_piece());
-    failing_since_.reset();  // a release that outlasts max.poll.interval.ms still makes progress
+    failures_.end();  // a release that outlasts max.poll.interval.ms still makes progress
   }
   return {};
 }
@@ -492,10 +492,9 @@ void Worker::handle(Error error) {
     error = explain_fence(std::move(error));
   }
   const MonotonicTime now = core_.now();
-  failing_since_ = failing_since_.value_or(now);
   const std::int64_t timeout_ms = core_.options().task_timeout_ms;
   const bool is_final = is_record || inputs_.is_start_refused() || is_fatal(error.code());
-  if (is_final || now - *failing_since_ >= std::chrono::milliseconds(timeout_ms)) {
+  if (is_final || failures_.add(now, std::chrono::milliseconds(timeout_ms))) {
     close_tasks();
     core_.fail(is_final ? std::move(error)
                         : std::move(error).with_context(

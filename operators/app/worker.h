@@ -2,6 +2,7 @@
 
 #include "operators/app/app_core.h"
 #include "operators/app/commit_pacer.h"
+#include "operators/app/failure_streak.h"
 #include "operators/app/order_driver.h"
 #include "operators/app/runner.h"
 #include "operators/app/task_inputs.h"
@@ -84,7 +85,7 @@ class Worker final : public Runner {
   ReleasePacer release_pacer_;
   OrderDriver order_{core_, index_, release_pacer_, [this] { inputs_.wake(); }};
   Timestamp busy_since_ = 0;  // wall-clock time, which the log uses for transaction timeouts
-  std::optional<MonotonicTime> failing_since_;
+  FailureStreak failures_;
   MonotonicTime retry_at_{};
   std::optional<MonotonicTime> unstable_warning_at_;  // set while offsets are unstable
   bool has_warned_of_punctuation_ = false;
