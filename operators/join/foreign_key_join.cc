@@ -1,5 +1,6 @@
 #include "operators/join/foreign_key_messages.h"
 #include "operators/join/join_planner.h"
+#include "operators/join/partner_values.h"
 #include "operators/join/table_reader.h"
 
 #include <weir/operators/internal/processor_host.h>
@@ -12,6 +13,8 @@
 
 namespace weir::internal {
 namespace {
+
+constexpr std::size_t kMessagesAhead = 4;
 
 struct ForeignKeySpec : JoinSpec {
   JoinFunction foreign_key;
@@ -26,6 +29,7 @@ class ForeignKeyEnd : public JoinOperator, public SourceEntry {
   void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final {
     for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
          ++progress) {
+      prefetch(records.subspan(progress));
       begin_record(records[progress], flow);
       run(flow, [&] { return on_message(records[progress], flow); });
     }
@@ -53,6 +57,8 @@ class ForeignKeyEnd : public JoinOperator, public SourceEntry {
 
   virtual Status on_change(const JoinKey& key, const ErasedRecord& change, const Flow& flow) = 0;
   virtual Status on_message(const RecordView& message, const Flow& flow) = 0;
+  // Starts loading what the messages after the first of `rest` need into the CPU cache.
+  virtual void prefetch(std::span<const RecordView> /*rest*/) {}
 
   SinkMark begin_message(NullableBytes key) {
     SinkMark mark{.begin = sink_.bytes().size(), .key_is_null = key.is_null()};
@@ -74,7 +80,7 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
         partition_(wiring.processor_host().partition().value()),
         extractor_(spec.foreign_key.create()),
         foreign_key_(spec.right.key()),
-        foreign_value_(spec.right.value()),
+        foreign_values_(spec.right.value),
         results_(spec.output, slot, wiring),
         has_timed_results_(!slot.stores.empty() &&
                            slot.plan->store(slot.stores.front()).schema.is_timed()) {}
@@ -103,6 +109,14 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     send(after, {is_inner_ && !moves ? kRespondIfPresent : kRespond, hash, key.bytes, partition_},
          flow);
     return {};
+  }
+
+  void prefetch(std::span<const RecordView> rest) override {
+    const state::KeyValueStore* const rows = table_->hashed_store();
+    if (rows != nullptr && rest.size() > kMessagesAhead) {
+      rows->prefetch(state::KeyValueStore::hash(rest[kMessagesAhead].key.view_or_empty()));
+      rows->prefetch_entry(state::KeyValueStore::hash(rest[1].key.view_or_empty()));
+    }
   }
 
   Status on_message(const RecordView& message, const Flow& cause) override {
@@ -134,7 +148,7 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
                  Flow& flow) {
     WEIR_TRY_ASSIGN(const TableRow row, table_->get(key, state::kLatestTime, flow));
     const bool deletes = is_inner_ && response.foreign_value.is_null();
-    if (response.hash != hash_of(row.value)) {
+    if (!has_hash(row, response.hash)) {
       if (const bool repairs = is_repair || may_have_exposed_results(); repairs || deletes) {
         refresh(key, row, repairs, flow);
       }
@@ -143,7 +157,8 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     } else if (response.foreign_value.is_null()) {
       results_.emit(key.object, row.value, nullptr, flow);
     } else {
-      WEIR_TRY_ASSIGN(const void* foreign, foreign_value_->read(response.foreign_value.view()));
+      const ByteView bytes = response.foreign_value.view();
+      WEIR_TRY_ASSIGN(const void* foreign, foreign_values_.read(bytes, bytes));
       results_.emit(key.object, row.value, foreign, flow);
     }
     return {};
@@ -192,6 +207,12 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     return value == nullptr ? std::nullopt : std::optional(hash_row(value_->write(value)));
   }
 
+  // The stored bytes are usually those that were hashed, which saves encoding the row again.
+  bool has_hash(const TableRow& row, const std::optional<RowHash>& hash) {
+    return (!row.stored.is_null() && hash == hash_row(row.stored.view())) ||
+           hash == hash_of(row.value);
+  }
+
   void send(const ForeignKey& to, const ForeignKeySubscription& subscription, const Flow& flow) {
     const SinkMark mark = begin_message(to.has_value() ? NullableBytes(*to) : NullableBytes());
     append_subscription(subscription, sink_.bytes());
@@ -202,7 +223,7 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
   std::int32_t partition_;
   std::unique_ptr<ErasedFunction> extractor_;
   std::unique_ptr<ErasedSerde> foreign_key_;
-  std::unique_ptr<ErasedSerde> foreign_value_;
+  PartnerValues foreign_values_;
   JoinResults results_;
   bool has_timed_results_;
   bool is_repairing_ = false;  // the task is catching up only because of a repair

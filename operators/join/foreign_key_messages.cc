@@ -2,8 +2,8 @@
 
 #include "operators/task/byte_fields.h"
 
-#include <algorithm>
 #include <bit>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -14,7 +14,10 @@ constexpr unsigned kNoHashBit = 0x80;
 
 // Removes up to eight bytes and returns them as a little-endian number.
 std::uint64_t pop_word(ByteView& bytes) {
-  const std::size_t size = std::min<std::size_t>(bytes.size(), 8);
+  if (bytes.size() >= 8) {
+    return __builtin_bswap64(load_be<std::uint64_t>(std::exchange(bytes, bytes.substr(8)).data()));
+  }
+  const std::size_t size = bytes.size();
   std::uint64_t word = 0;
   for (std::size_t i = 0; i < size; ++i) {
     word |= std::uint64_t{static_cast<unsigned char>(bytes[i])} << (8 * i);

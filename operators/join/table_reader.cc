@@ -62,7 +62,7 @@ class StoredTableReader final : public TableReader {
       return TableRow();
     }
     WEIR_TRY_ASSIGN(const void* value, value_->read(found->value));
-    return TableRow{value, found->timestamp};
+    return TableRow{value, found->timestamp, found->value};
   }
   state::KeyValueStore* hashed_store() override {
     if constexpr (std::is_pointer_v<Store>) {
@@ -86,6 +86,7 @@ class MappedTableReader final : public TableReader {
   Result<TableRow> get(const JoinKey& key, Timestamp as_of, const Flow& flow) override {
     WEIR_TRY_ASSIGN(TableRow row, parent_->get(key, as_of, flow));
     if (row.value != nullptr) {
+      row.stored = {};
       row.value =
           function_->invoke(key.object, row.value, nullptr, result_flow(flow, key, row.timestamp));
     }

@@ -12,6 +12,7 @@ namespace weir::internal {
 struct TableRow {
   const void* value = nullptr;  // null if the key is absent
   Timestamp timestamp = kNoTimestamp;
+  NullableBytes stored = {};  // what `value` was decoded from; null if it was computed
 };
 
 // Looks up the rows of a table. A table without a store is computed from its parents.
