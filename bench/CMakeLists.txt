@@ -10,7 +10,8 @@ weir_compile_fast(weir_bench)
 target_include_directories(weir_bench PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir_bench PRIVATE weir::runtime weir::server weir::state weir::operators Boost::headers
                                          RocksDB::rocksdb-shared TBB::tbb CLI11::CLI11 nlohmann_json::nlohmann_json
-                                         simdjson::simdjson PkgConfig::weir_rdkafka weir::schemas weir_warnings)
+                                         simdjson::simdjson PkgConfig::weir_rdkafka weir::schemas weir_runtime_testing
+                                         weir_warnings)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/kafka_streams/pipelines.cc)
   add_executable(kafka_pipelines kafka_streams/pipelines.cc)

@@ -1,7 +1,11 @@
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
 
+#include <weir/log/kafka_backend.h>
+#include <weir/log/server.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/executor.h>
+#include <weir/runtime/testing/memory_file_system.h>
 
 #include <fmt/format.h>
 
@@ -14,7 +18,7 @@
 
 // transactions: a record of 100 bytes to each of 1, 10 and 100 `fsync` partitions, then a commit
 // that is durable; by one producer, and by 16 at once. Beside it: the same records and a flush,
-// without a transaction.
+// without a transaction. slow_syncs: 32 clients of a server whose syncs take 20 ms, beside 8.
 
 namespace weir::bench {
 namespace {
@@ -67,13 +71,13 @@ class Writer {
   std::vector<double> latencies_;
 };
 
-Status commit(Run& run, std::int32_t partitions, std::size_t at_once, bool transactional) {
-  WEIR_TRY_ASSIGN(const std::unique_ptr<log::EmbeddedLog> log, open_log(run.folder()));
-  WEIR_TRY(make_topic(log->admin(), kTopic, "fsync", kPartitionsMax));
+Status commit(Run& run, Backend& log, std::int32_t partitions, std::size_t at_once,
+              bool transactional) {
+  WEIR_TRY(make_topic(log.admin(), kTopic, "fsync", kPartitionsMax));
   std::vector<std::unique_ptr<Writer>> writers;
   for (std::size_t i = 0; i < at_once; ++i) {
     WEIR_TRY_ASSIGN(std::unique_ptr<Writer> writer,
-                    Writer::open(*log, transactional ? fmt::format("tx-{}", i) : ""));
+                    Writer::open(log, transactional ? fmt::format("tx-{}", i) : ""));
     WEIR_TRY(writer->once(kPartitionsMax));  // folders and files are made before the clock runs
     writers.push_back(std::move(writer));
   }
@@ -108,12 +112,33 @@ Status commit(Run& run, std::int32_t partitions, std::size_t at_once, bool trans
   run.note("latency_p99", latencies[latencies.size() * 99 / 100] / 1000, "us");
   // Every record is there: those of the first round, and one in each partition for each commit.
   WEIR_TRY_ASSIGN(const PartitionOffsets last,
-                  log->admin().offsets({kTopic, PartitionId(partitions - 1)}));
+                  log.admin().offsets({kTopic, PartitionId(partitions - 1)}));
   const std::uint64_t appends = at_once * (each + 1) * (transactional ? 2 : 1);
-  WEIR_TRY(expect_equal(static_cast<std::uint64_t>(last.last_stable.value()), appends,
-                        "offsets of a partition, with markers"));
-  writers.clear();
-  return log->close();
+  return expect_equal(static_cast<std::uint64_t>(last.last_stable.value()), appends,
+                      "offsets of a partition, with markers");
+}
+
+// The write-ahead log syncs by submitting durable writes.
+class SlowlySyncedFiles final : public testing::MemoryFileSystem {
+ public:
+  void submit(IoRequest request, std::function<void(Status)> done) override {
+    timers_->post_after(std::chrono::milliseconds(20),
+                        [this, due = std::move(request), then = std::move(done)] {
+                          MemoryFileSystem::submit(due, then);
+                        });
+  }
+
+ private:
+  const std::unique_ptr<Executor> timers_ = make_asio_executor(1);
+};
+
+Status commit_with_slow_syncs(Run& run, std::size_t at_once) {
+  SlowlySyncedFiles files;
+  WEIR_TRY_ASSIGN(const auto embedded,
+                  log::EmbeddedLog::open("data", {.files = &files, .disk_reserve_bytes = 0}));
+  WEIR_TRY_ASSIGN(const auto server, log::Server::start(*embedded, {.listen = "127.0.0.1:0"}));
+  WEIR_TRY_ASSIGN(const auto kafka, log::KafkaBackend::open(server->addresses().front()));
+  return commit(run, *kafka, 1, at_once, true);
 }
 
 }  // namespace
@@ -130,9 +155,11 @@ std::vector<Case> transaction_cases() {
       one.unit = "transaction";
       one.items = kRecords;
       one.rounds = 3;
-      const auto with = [partitions = partitions, at_once](bool transactional) {
-        return [partitions, at_once, transactional](Run& run) {
-          return commit(run, partitions, at_once, transactional);
+      const auto with = [count = partitions, at_once](bool transactional) {
+        return [count, at_once, transactional](Run& run) -> Status {
+          WEIR_TRY_ASSIGN(const auto embedded, open_log(run.folder()));
+          WEIR_TRY(commit(run, *embedded, count, at_once, transactional));
+          return embedded->close();
         };
       };
       const double of_run = share * (at_once == 1 ? 1 : 2);
@@ -140,6 +167,14 @@ std::vector<Case> transaction_cases() {
                         {"flush without transaction", with(false), of_run}};
     }
   }
+  Case& slow = cases.emplace_back();
+  slow.name = "slow_syncs";
+  slow.unit = "transaction";
+  slow.items = kRecords;
+  slow.rounds = 3;
+  slow.contenders = {
+      {"weir", [](Run& run) { return commit_with_slow_syncs(run, 32); }, 0.0096},
+      {"8 producers", [](Run& run) { return commit_with_slow_syncs(run, 8); }, 0.0024}};
   return cases;
 }
 
