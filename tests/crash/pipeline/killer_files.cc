@@ -149,8 +149,9 @@ Result<FileInfo> KillerFiles::info(const std::string& path) {
   return inner_.info(path);
 }
 
-Result<DiskSpace> KillerFiles::disk_space(const std::string& path) {
-  return inner_.disk_space(path);
+// On a small disk, checkpoints are compacted at once, so that short runs reach Point::kOldRemoved.
+Result<DiskSpace> KillerFiles::disk_space(const std::string& /*path*/) {
+  return DiskSpace{.capacity_bytes = 1'000'000'000, .available_bytes = 1'000'000'000};
 }
 
 Result<std::unique_ptr<FileLock>> KillerFiles::lock(const std::string& path,

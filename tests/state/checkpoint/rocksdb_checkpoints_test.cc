@@ -5,6 +5,7 @@
 #include "tests/state/store/changelog_sink.h"
 
 #include <weir/runtime/testing/memory_file_system.h>
+#include <weir/runtime/thread_annotations.h>
 #include <weir/state/checkpoint_store.h>
 
 #include <gtest/gtest.h>
@@ -14,7 +15,6 @@
 #include <atomic>
 #include <chrono>
 #include <string>
-#include <thread>
 
 namespace weir::state::rocksdb_checkpoints_test {
 namespace {
@@ -174,8 +174,10 @@ TEST(RocksDbCheckpoints, UpdatesAllRowsOnADiskOfTwiceTheirSize) {
 
 // Compactions run on RocksDB's threads.
 bool shrinks_below(FileSystem& files, std::uint64_t bytes) {
+  Mutex mutex;
+  const MutexLock lock(mutex);
   for (int look = 0; look < 6'000 && directory_bytes(files, "state") >= bytes; ++look) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    CondVar().wait_for(mutex, std::chrono::milliseconds(10));
   }
   return directory_bytes(files, "state") < bytes;
 }
