@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdint>
+#include <cstring>
 #include <iterator>
 
 namespace weir {
@@ -71,6 +74,12 @@ std::string hex_text(std::string_view bytes) {
 }
 
 bool is_utf8(std::string_view bytes) {
+  for (std::uint64_t word = 0; bytes.size() >= sizeof(word); bytes.remove_prefix(sizeof(word))) {
+    std::memcpy(&word, bytes.data(), sizeof(word));
+    if ((word & 0x8080'8080'8080'8080U) != 0) {
+      break;
+    }
+  }
   while (!bytes.empty()) {
     const std::size_t size = utf8_sequence(bytes);
     if (size == 0) {
