@@ -57,7 +57,7 @@ Status Checkpointer::open() {
     WEIR_TRY_ASSIGN(checkpointed_, stored_->position());
   }
   position_ = checkpointed_;
-  checkpoint_time_ = checkpointed_.has_value() ? checkpointed_->time : clock_.now();
+  checkpoint_time_ = checkpointed_.has_value() ? checkpointed_->time : kNoTimestamp;
   return {};
 }
 
@@ -123,7 +123,7 @@ Status Checkpointer::clear() {
   dirty_bytes_ = 0;
   position_.reset();
   checkpointed_.reset();
-  checkpoint_time_ = clock_.now();
+  checkpoint_time_ = kNoTimestamp;
   is_caught_up_ = false;
   failure_ = Status();
   return {};
@@ -142,8 +142,7 @@ Status Checkpointer::start(bool is_logging) {
     return {};
   }
   // At this time nothing had been appended after the position, so later records and their
-  // tombstones are younger. During a restore it is the time of the checkpoint that it began with,
-  // or one at which the store was empty: a row that was read later had no cleaned tombstone by then.
+  // tombstones are younger. During a restore it is the time of the checkpoint that it began with.
   StorePosition position = *position_;
   position.time = checkpoint_time_;
   if (is_caught_up_) {

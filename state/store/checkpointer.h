@@ -103,7 +103,7 @@ class Checkpointer {
 
   std::optional<StorePosition> position_;
   std::optional<StorePosition> checkpointed_;
-  Timestamp checkpoint_time_ = kNoTimestamp;  // of the last written position, or the empty store
+  Timestamp checkpoint_time_ = kNoTimestamp;  // of the last written position
   Timestamp promoted_at_ = kNoTimestamp;
   bool is_caught_up_ = false;  // position_ was the changelog's end at promoted_at_
 

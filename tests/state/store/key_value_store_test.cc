@@ -498,23 +498,6 @@ TEST(KeyValueStore, KeepsTheOldTimeInACheckpointInTheMiddleOfARestore) {
   EXPECT_EQ(world.watched->position().value()->time, world.clock.now());
 }
 
-// Without a time, an interrupted restore could not continue.
-TEST(KeyValueStore, DatesACheckpointInAFirstRestoreToItsStart) {
-  WatchedWorld world;
-  world.put("a", "1");
-  world.put("b", "1");
-  world.commit();
-  world.open();
-  for (int round = 0; round < 2; ++round) {
-    const Timestamp began = world.clock.now();
-    world.clock.advance(std::chrono::hours(1));
-    ASSERT_TRUE(world.store->restore(world.sink.views(0, 1), position_at(1)).ok());
-    world.checkpoint();
-    EXPECT_EQ(world.watched->position().value()->time, began);
-    ASSERT_TRUE(world.store->clear().ok());
-  }
-}
-
 TEST(KeyValueStore, RestoresMoreThanFitsThroughCheckpointsOnTheWay) {
   WatchedWorld source;
   for (int i = 0; i < 5000; ++i) {
