@@ -21,7 +21,13 @@ bool is_behind(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
   rocksdb::ColumnFamilyMetaData files;
   db.GetColumnFamilyMetaData(family, &files);
   const std::uint64_t last_bytes = files.levels.back().size;
-  if (files.size - last_bytes <= std::max(policy.level_bytes_min, last_bytes / policy.newer_part) &&
+  // RocksDB 7.8 keeps the levels that a short disk has made it use.
+  const auto newer_levels =
+      static_cast<std::uint64_t>(std::count_if(files.levels.begin(), files.levels.end() - 1,
+                                               [](const auto& level) { return level.size > 0; }));
+  const std::uint64_t free_bytes =
+      policy.level_bytes_min * (policy.newer_part == 1 ? newer_levels : 1);
+  if (files.size - last_bytes <= std::max(free_bytes, last_bytes / policy.newer_part) &&
       files.levels.front().files.size() <= kNewFilesFree) {
     return false;
   }

@@ -112,6 +112,7 @@ void apply_fit(rocksdb::DB& db, const FamilyHandle& family, const DatabaseCore::
   constexpr std::uint64_t kFilesPerCompaction = 25;  // RocksDB's default
   const rocksdb::Options options = db.GetOptions(family.get());
   if (options.target_file_size_base != fit.file_bytes ||
+      options.level0_file_num_compaction_trigger != fit.policy.new_files_max ||
       options.max_bytes_for_level_base != fit.policy.level_bytes_min) {
     db.SetOptions(family.get(),
                   {{"target_file_size_base", std::to_string(fit.file_bytes)},
@@ -282,7 +283,12 @@ DatabaseCore::Fit DatabaseCore::fit_to_disk(const FamilyHandle& written) {
   db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &database_bytes);
   const MutexLock lock(fitting_);
   const DiskRoom room = judge_disk_room(files_.disk_space(path_), database_bytes, room_);
-  const Fit fit{.file_bytes = file_bytes_for(database_bytes), .policy = CompactionPolicy::of(room)};
+  Fit fit{.file_bytes = file_bytes_for(database_bytes), .policy = CompactionPolicy::of(room)};
+  {
+    const MutexLock counting(mutex_);
+    fit.policy.new_files_max = std::clamp(
+        open_tables_max() / static_cast<int>(families_.size() + 1), 2, fit.policy.new_files_max);
+  }
   apply_fit(*db_, written, fit);
   if (std::exchange(room_, room) == DiskRoom::kAmple && room == DiskRoom::kShort) {
     for (const std::string& name : family_names()) {

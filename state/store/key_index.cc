@@ -17,7 +17,7 @@ namespace {
 
 // The sizes of the containers' nodes and slots, with allocator overhead.
 constexpr std::size_t kIndexBytesPerRow = 64;
-constexpr std::size_t kIndexBytesPerKey = 64;
+constexpr std::size_t kIndexBytesPerKey = 80;
 constexpr std::size_t kIndexBytesPerMap = 64;
 
 constexpr std::size_t kFetchRowsMax = 1024;

@@ -180,6 +180,9 @@ void Connection::advance() {
 }
 
 std::optional<MonotonicTime> Connection::awaits_client_since() const {
+  if (is_in_call_) {
+    return std::nullopt;
+  }
   if (!responses_.output().empty()) {
     return last_sent_;
   }
@@ -203,10 +206,16 @@ void Connection::advance_later() {
   });
 }
 
+// The owner chooses whom to close for memory by the sizes between two turns.
 template <class Call>
 auto Connection::use_stream(const Call& call) {
+  if (context_.owner.is_short_of_memory()) {
+    return call(*stream_);
+  }
+  is_in_call_ = true;
   const std::shared_ptr<SocketStream> stream = stream_;
   auto result = context_.threads.in_parallel([&] { return call(*stream); });
+  is_in_call_ = false;
   if (!stream_) {
     result = Error(Errc::kClosed, "the connection was closed");
   }

@@ -137,6 +137,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool has_shaken_hands_ = false;
   bool has_input_ended_ = false;
   bool is_finishing_ = false;
+  bool is_in_call_ = false;  // of use_stream(), beside other connections
   bool is_scheduled_ = false;
   bool has_quota_timer_ = false;
 };

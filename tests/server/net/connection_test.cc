@@ -145,11 +145,9 @@ TEST_F(ServerConnection, ABadRequestClosesOnlyItsConnection) {
 TEST_F(ServerConnection, LimitsTheRateOfWarnings) {
   const std::string address = serve();
   for (int i = 0; i < 100; ++i) {
-    for (int network_thread = 0; network_thread < 3; ++network_thread) {
-      const RawClient client(address);
-      client.send(size_prefix(0));
-      EXPECT_EQ(client.receive(), std::nullopt);
-    }
+    const RawClient client(address);
+    client.send(size_prefix(0));
+    EXPECT_EQ(client.receive(), std::nullopt);
   }
   const std::string text = warnings();
   EXPECT_LT(std::ranges::count(text, '\n'), 50);

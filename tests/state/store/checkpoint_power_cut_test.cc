@@ -18,7 +18,8 @@ using weir::testing::MemoryFileSystem;
 class Machine {
  public:
   Machine(StoreMode mode, std::uint64_t seed)
-      : mode_(mode), files_(MemoryFileSystem::Options{.seed = seed}) {}
+      : mode_(mode),
+        files_(MemoryFileSystem::Options{.seed = seed, .capacity_bytes = 100'000'000}) {}
 
   MemoryFileSystem& files() { return files_; }
   const std::optional<StorePosition>& acknowledged() const { return acknowledged_; }
@@ -85,7 +86,7 @@ class Machine {
   }
 
  private:
-  static constexpr int kCommits = 7;  // past the first compaction
+  static constexpr int kCommits = 7;  // past the first compaction on a short disk
 
   ChangelogSink::State contents() {
     ChangelogSink::State rows;
