@@ -606,7 +606,12 @@ std::optional<std::int64_t> AppCore::ahead_max_ms(std::size_t sub_topology) cons
 
 bool AppCore::allows_pauses() const {
   const MutexLock lock(mutex_);
-  return allows_pauses_;
+  return choices_.allows_pauses;
+}
+
+NodeFactories AppCore::chosen_factories() const {
+  const MutexLock lock(mutex_);
+  return choices_.factories;
 }
 
 Status AppCore::check_times() {
@@ -673,7 +678,7 @@ Status AppCore::rebalance() {
   WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare(order));
   {
     const MutexLock lock(mutex_);
-    allows_pauses_ = prepared.allows_pauses;
+    choices_ = {prepared.allows_pauses, prepared.factories};
   }
   WEIR_TRY(load_states());
   WEIR_TRY(open_guards(prepared.topics));

@@ -69,6 +69,7 @@ class AppCore {
   // See TaskParts. Valid once tasks are assigned.
   std::optional<std::int64_t> ahead_max_ms(std::size_t sub_topology) const;
   bool allows_pauses() const;
+  NodeFactories chosen_factories() const;
   Backend& backend() { return backend_; }
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
@@ -241,7 +242,11 @@ class AppCore {
   Summary summary_ WEIR_GUARDED_BY(mutex_);
   std::vector<RecordedState> states_ WEIR_GUARDED_BY(mutex_);
   AheadLimits ahead_limits_ WEIR_GUARDED_BY(mutex_);
-  bool allows_pauses_ WEIR_GUARDED_BY(mutex_) = false;
+  struct RecordedChoices {
+    bool allows_pauses = false;
+    NodeFactories factories;
+  };
+  RecordedChoices choices_ WEIR_GUARDED_BY(mutex_);
 };
 
 }  // namespace weir::internal

@@ -4,6 +4,7 @@
 #include "operators/app/input_uses.h"
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/internal_topic_settings.h"
+#include "operators/plan/pre_aggregation_choice.h"
 #include "operators/session/session_partition.h"
 #include "operators/task/order_plan.h"
 
@@ -366,7 +367,9 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
     const auto record_with = [&](const std::set<std::string>& inputs) -> Result<RecordedPlan> {
       KnownTopics divided = known;
       WEIR_TRY_ASSIGN(const TopicPlan planned, divide_topics(inputs, divided));
-      return record_of(planned, divided);
+      RecordedPlan record = record_of(planned, divided);
+      choose_pre_aggregations(plan_, migrator_.recorded(), record);
+      return record;
     };
     WEIR_TRY_ASSIGN(split, migrator_.choose_splits(plan_, record_with));
   }
@@ -375,6 +378,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   if (order == RepartitionOrder::kEventTime) {
     mark_ordered(plan_, next);
   }
+  NodeFactories factories = choose_pre_aggregations(plan_, migrator_.recorded(), next);
   next.allows_pauses = wants_pauses && !other.has_value();
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));
   WEIR_TRY(check_same_families(next));
@@ -402,7 +406,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
         "all instances are upgraded, stop them all and start them again application={} member={}",
         options_.application_id, *other);
   }
-  return Prepared{std::move(topics), std::move(created), allows_pauses};
+  return Prepared{std::move(topics), std::move(created), allows_pauses, std::move(factories)};
 }
 
 // A partition would otherwise have a task of its own here, and belong to a family there.

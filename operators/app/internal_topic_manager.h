@@ -18,7 +18,8 @@ class InternalTopicManager {
   struct Prepared {
     TopicPlan topics;
     KnownTopics known;
-    bool allows_pauses = false;  // see RecordedPlan
+    bool allows_pauses = false;    // see RecordedPlan
+    NodeFactories factories = {};  // see TaskParts
   };
 
   InternalTopicManager(const Plan& plan, const AppOptions& options, Backend& log,

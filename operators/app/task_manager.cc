@@ -77,7 +77,8 @@ Status TaskManager::create(const TaskSpec& spec, Committer& sink, bool omits_val
       .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
       .warnings = &core_.task_warnings(),
       .allows_pauses = core_.allows_pauses(),
-      .fatal_letters = fatal_letters_.get()};
+      .fatal_letters = fatal_letters_.get(),
+      .factories = core_.chosen_factories()};
   if (core_.environment().keeps_state) {
     parts.cache_pacer = [this, interval = std::chrono::milliseconds(parts.commit_interval_ms)](
                             const std::string& store) -> CachePacer& {

@@ -16,7 +16,10 @@
 namespace weir::internal {
 
 struct ColumnSummary;
+struct PreAggregationOffer;
 struct WindowShape;
+
+using NodeFactories = std::map<NodeId, FactoryPtr>;
 
 enum class NodeKind { kSource, kProcessor, kSink, kLanes };
 
@@ -136,6 +139,8 @@ struct Plan {
   std::vector<PlanGlobalTable> global_tables;
   // By the name in the program, which factories still have. The members above have the new names.
   std::map<std::string, std::string, std::less<>> renamed_topics;
+  // By store, for the windows whose results would be the same with pre_aggregate().
+  std::map<std::string, std::shared_ptr<const PreAggregationOffer>> pre_aggregations;
 
   // `stores` and those of the global tables.
   std::vector<PlanStore> all_stores() const;

@@ -1,3 +1,5 @@
+#include "operators/task/decoded_rows.h"
+
 #include <weir/operators/internal/aggregate.h>
 #include <weir/runtime/endian.h>
 
@@ -23,18 +25,53 @@ StoreOperator::Applied CountCore::apply(Entry* entry, NullableBytes stored, cons
   return {.has_result = true, .timestamp = timestamp};
 }
 
+CombineCore::CombineCore(const NodeSite& site, StoreCache& cache, const RawChecks& checks)
+    : StoreOperator(site, cache, checks) {}
+
+CombineCore::~CombineCore() = default;
+
+void CombineCore::connect(const NodeSlot& slot, Wiring& wiring, AggregateMaker& maker) {
+  aggregate_ = maker.make_aggregate();
+  states_ = make_row_states(slot, wiring);
+  if ((!maker.traits.is_cheap || states_ != nullptr) &&
+      store_.options().schema.kind != state::StoreKind::kVersioned &&
+      may_hold_objects(slot, site_.task, maker.traits)) {
+    decoded_ =
+        std::make_unique<DecodedRows>(site_, maker, store_, states_.get(), store_bounds_of(wiring));
+  }
+}
+
 StoreOperator::Applied CombineCore::apply(Entry* entry, NullableBytes stored, const Input& input,
                                           const Flow& flow) {
-  scratch_.clear();
+  input_ = &input;
+  flow_ = &flow;
   const Timestamp timestamp = later(*entry, stored, flow);
-  const Step step = combine(stored, input, flow, scratch_);
-  if (step == Step::kFailed) {
-    return {};
+  if (decoded_ != nullptr && cache_.is_caching() && decoded_->add(entry, timestamp, flow)) {
+    return {.has_result = true, .timestamp = timestamp};
+  }
+  aggregate_->load(
+      {stored, states_ == nullptr || stored.is_null() ? ByteView() : states_->get(input.key)});
+  const bool exists = aggregate_->add();
+  const EncodedAggregate encoded = aggregate_->encode();
+  if (states_ != nullptr) {
+    states_->put(input.key, encoded.states, timestamp);
   }
   // A tombstone has the time of the record that caused it.
-  const bool done = step == Step::kDelete ? put(entry, NullableBytes(), flow.record.timestamp)
-                                          : put(entry, ByteView(scratch_), timestamp);
-  return {.has_result = done, .timestamp = timestamp};
+  return {.has_result = put(entry, encoded.value, exists ? timestamp : flow.record.timestamp),
+          .timestamp = timestamp};
+}
+
+void CombineCore::emit(const Entry& entry, NullableBytes old_value, Flow& flow) {
+  if (decoded_ != nullptr) {
+    decoded_->store(entry);
+  }
+  StoreOperator::emit(entry, old_value, flow);
+}
+
+void CombineCore::store_decoded_rows() {
+  if (decoded_ != nullptr) {
+    decoded_->store_all();
+  }
 }
 
 }  // namespace weir::internal

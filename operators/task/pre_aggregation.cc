@@ -88,6 +88,14 @@ void CombinerCore::flush_buffered(Timestamp stream_time, bool /*early*/) {
   clear_partials();
 }
 
+PreAggregation window_pre_aggregation(const GroupInput& input, const WindowOptions& options,
+                                      const std::string& meaning) {
+  return {.plan = input.plan,
+          .group = input.group,
+          .slices = slices_of(input.plan->plan(), input.plan->group(input.group).parent, options),
+          .meaning = describe_windows(options) + meaning};
+}
+
 // The first aggregation gets the group's name; otherwise the topic is named after the store.
 GroupId add_unshared_group(PlanBuilder& builder, GroupId group, NodeId parent) {
   const GroupId own = builder.add_group(parent, true, false);

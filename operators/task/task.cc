@@ -265,7 +265,9 @@ void Task::make_nodes() {
                         .stores = node.stores,
                         .sends_old_values = node.sends_old_values,
                         .plan = &plan};
-    std::unique_ptr<Node> made = node.factory->make(slot, builder);
+    const auto chosen = parts_.factories.find(id);
+    std::unique_ptr<Node> made =
+        (chosen == parts_.factories.end() ? node.factory : chosen->second)->make(slot, builder);
     builder.count(id, made.get());
     if (made == nullptr) {
       continue;

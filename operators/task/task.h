@@ -66,6 +66,7 @@ struct TaskParts {
   bool allows_pauses = true;         // every possible next owner can continue a paused release
   // Takes the dead letter of a record that stops the task, whose transaction is aborted. Null: `sink`.
   RecordSink* fatal_letters = nullptr;
+  NodeFactories factories = {};  // they replace those of the plan
   // The pacer of a store. Empty: only memory limits the record caches.
   std::function<CachePacer&(const std::string& store)> cache_pacer = {};
 };

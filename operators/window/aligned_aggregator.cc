@@ -32,8 +32,12 @@ void AlignedAggregator::add_to_windows(ByteView key, Timestamp first, Timestamp 
         start < visible_from ? NullableBytes() : state::KeyValueStore::value(*entry);
     const Timestamp latest =
         stored.is_null() ? kNoTimestamp : state::KeyValueStore::timestamp(*entry);
+    const Timestamp timestamp = std::max(latest, flow.record.timestamp);
+    if (update_decoded(entry, start, timestamp, flow)) {
+      continue;
+    }
     use_states(stored.is_null() ? ByteView() : states_of(state::KeyValueStore::key(*entry)));
-    update(entry, start, stored, std::max(latest, flow.record.timestamp), flow);
+    update(entry, start, stored, timestamp, flow);
   }
 }
 

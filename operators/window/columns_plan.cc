@@ -51,6 +51,22 @@ void add_distinct_store(PlanBuilder& plan, NodeId node, const StoreDeclaration& 
 
 }  // namespace
 
+Merging merging_of(const ColumnSummary& columns) {
+  if (columns.distinct_counts > 0) {
+    return Merging::kNone;  // their values are stored for each row
+  }
+  if (!columns.is_associative) {
+    return Merging::kSingleRecords;
+  }
+  return columns.is_commutative ? Merging::kCommutative : Merging::kAssociative;
+}
+
+// A column that reaches its limit must be changed, which unread partial aggregates would prevent.
+bool hides_pre_aggregation(const ColumnSummary& columns) {
+  return merging_of(columns) == Merging::kCommutative && !columns.has_states &&
+         !columns.has_narrow_sum;
+}
+
 Handle plan_columns(const GroupInput& input, StoreDeclaration store, const ColumnSummary& columns,
                     const WindowOptions* windows, FactoryPtr factory) {
   PlanBuilder& plan = *input.plan;

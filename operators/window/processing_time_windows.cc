@@ -98,7 +98,6 @@ class ProcessingTimeWindows final : public WindowLogic {
     Flow flow;
     flow.record.timestamp = settled;
     flow.record.stream_time = host_.stream_time();
-    windows_->flush_buffered(flow.record.stream_time, true);
     windows_->advance_time(settled, flow);
     schedule(windows_->next_release_time());
   }

@@ -23,7 +23,14 @@ WindowAggregator::WindowAggregator(const WindowParts& parts)
       open_from_(parts.open_from),
       host_(parts.host),
       processing_time_(parts.processing_time),
-      states_(parts.states) {
+      states_(parts.states),
+      bounds_(parts.bounds) {
+  if (input_.objects != nullptr) {
+    merged_ = input_.objects->make_aggregate();
+    if (shape_.is_aligned() && (!input_.objects->traits.is_cheap || states_ != nullptr)) {
+      decoded_.emplace(site_, *input_.objects, rows(), states_, bounds_);
+    }
+  }
   if (!emits_on_close()) {
     const bool can_delete = !input_.is_count || shape_.kind == WindowKind::kSession;
     cache_.set_emission(*this, can_delete, parts.sends_old_values);
@@ -163,6 +170,58 @@ void WindowAggregator::update(Entry* entry, Timestamp position, NullableBytes ba
   seed_.reset();
 }
 
+bool WindowAggregator::update_decoded(Entry* entry, Timestamp position, Timestamp timestamp,
+                                      Flow& flow) {
+  if (!decoded_.has_value() || (!emits_on_close() && !cache_.is_caching())) {
+    return false;
+  }
+  input_.types.row = {state::KeyValueStore::key(*entry).substr(sizeof(Timestamp)), position,
+                      timestamp};
+  if (!decoded_->add(entry, timestamp, flow)) {
+    return false;
+  }
+  if (!emits_on_close()) {
+    cache_.updated(entry, {}, timestamp, flow);
+  }
+  return true;
+}
+
+void WindowAggregator::merge_deferred(Entry* entry, Timestamp position,
+                                      std::span<const AggregateObject* const> aggregates,
+                                      Timestamp latest) {
+  const ByteView row_key = state::KeyValueStore::key(*entry);
+  EncodedAggregate row{state::KeyValueStore::value(*entry)};
+  if (!row.value.is_null()) {
+    row.states = states_of(row_key);
+    latest = std::max(latest, state::KeyValueStore::timestamp(*entry));
+  }
+  merged_->load(row);
+  for (const AggregateObject* aggregate : aggregates) {
+    merged_->merge(row_key.substr(sizeof(Timestamp)), *aggregate);
+  }
+  row = merged_->encode();
+  use_states(row.states);
+  bounds_.make_room();
+  Flow flow;
+  write(entry, position, row.value, latest, flow);
+}
+
+// An early flush is for results, and no result waits here.
+void WindowAggregator::flush_buffered(Timestamp /*stream_time*/, bool early) {
+  if (!early) {
+    store_held();
+  }
+}
+
+void WindowAggregator::store_held() {
+  if (decoded_.has_value()) {
+    decoded_->store_all();
+  }
+  Flow flow;
+  flow.record.timestamp = time_;
+  site_.guard(flow, [this] { store_deferred(); });
+}
+
 void WindowAggregator::write(Entry* entry, Timestamp position, NullableBytes value,
                              Timestamp timestamp, Flow& flow) {
   NullableBytes old_value;
@@ -194,6 +253,9 @@ Timestamp WindowAggregator::readable_from() const {
 }
 
 void WindowAggregator::emit(const Entry& entry, NullableBytes old_value, Flow& flow) {
+  if (decoded_.has_value()) {
+    decoded_->store(entry);
+  }
   state::TimedRow row = rows_.row_of(entry);
   row.timestamp = flow.record.timestamp;
   if (shape_.kind == WindowKind::kSession && !cache_.is_caching()) {
@@ -253,7 +315,9 @@ void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
   if (!emits_on_close() || after == before) {
     return;
   }
-  flush_buffered(flow.record.stream_time, true);
+  if (shape_.is_aligned()) {
+    store_held();
+  }
   // The other inputs of a cogroup write windows that pending_from_ does not reflect.
   const Timestamp from =
       options_.clock == WindowClock::kShared ? before : std::max(before, pending_from_);
@@ -310,7 +374,8 @@ Timestamp WindowAggregator::next_release_time() {
                        return false;
                      }));
   }
-  return pending_from_ == INT64_MAX ? INT64_MAX : shape_.closes_at(pending_from_);
+  const Timestamp first = std::min(pending_from_, deferred_from());
+  return first == INT64_MAX ? INT64_MAX : shape_.closes_at(first);
 }
 
 // pending_from_ is only a lower bound after a restart, after its window has closed, and in a cogroup.
@@ -363,7 +428,7 @@ Timestamp WindowAggregator::closing_time() {
   if (shape_.kind == WindowKind::kUnlimited) {
     return kNoTimestamp;
   }
-  flush_buffered(kNoTimestamp, true);
+  store_held();
   const Timestamp last = rows_.observed_time();
   return last < open_from_ ? kNoTimestamp : shape_.closes_at(last);
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/task/decoded_rows.h"
 #include "operators/task/release_pauses.h"
 #include "operators/window/window_shape.h"
 
@@ -32,6 +33,13 @@ struct WindowParts {
   RowStates* states = nullptr;  // null unless columns have states
 };
 
+// How records may be merged into their windows later; kNone if each must be added at once.
+inline Merging deferred_merging(const WindowParts& parts) {
+  return parts.input.objects == nullptr || parts.options.emit != Emit::kOnClose
+             ? Merging::kNone
+             : parts.input.objects->traits.merging;
+}
+
 // What all kinds of windows share: event time, writing aggregates, and emitting them on update or
 // on close. A subclass assigns records to windows. Threading: confined to the task.
 class WindowAggregator : public WindowLogic, public StoreCache::Emission {
@@ -45,6 +53,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   void ignore_record_times() final { follows_records_ = false; }
   void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final;
   void advance_time(Timestamp time, Flow& flow) final;
+  void flush_buffered(Timestamp stream_time, bool early) final;
   Timestamp closing_time() final;
   Timestamp next_release_time() final;
   OperatorClock clock() final;
@@ -59,6 +68,11 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   virtual void prefetch(std::span<const RecordView> /*records*/) {}
   // The same, earlier, while rows may be only in the checkpoint.
   virtual void load_rows(std::span<const RecordView> /*records*/) {}
+  // Adds the records that a subclass has deferred to their rows. Called before each commit, and
+  // before aligned windows close.
+  virtual void store_deferred() {}
+  // The lowest position at which that may create a row.
+  virtual Timestamp deferred_from() const { return INT64_MAX; }
   // Called for the rows of closed windows, ordered by position and key.
   virtual void emit_final(const state::TimedRow& row, const Flow& flow) {
     forward(row, {.key = row.key, .value = row.value}, flow);
@@ -98,6 +112,11 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   // Adds the current record to `base` and writes the result. Null is the initial aggregate.
   void update(Entry* entry, Timestamp position, NullableBytes base, Timestamp timestamp,
               Flow& flow);
+  // Adds the current record to the row's object. Returns false if the row needs update() instead.
+  bool update_decoded(Entry* entry, Timestamp position, Timestamp timestamp, Flow& flow);
+  // Merges the aggregates of deferred records into a row. `latest` is their highest timestamp.
+  void merge_deferred(Entry* entry, Timestamp position,
+                      std::span<const AggregateObject* const> aggregates, Timestamp latest);
   // Stores a window's aggregate and, with Emit::kOnUpdate, passes it on.
   void write(Entry* entry, Timestamp position, NullableBytes value, Timestamp timestamp,
              Flow& flow);
@@ -121,6 +140,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   Timestamp window_time(const Flow& flow) const {
     return processing_time_ == nullptr ? flow.record.timestamp : *processing_time_;
   }
+  const NodeSite& site() const { return site_; }
   const WindowShape& shape() const { return shape_; }
   Timestamp open_from() const { return open_from_; }
   // Time windows at lower positions count as absent.
@@ -141,6 +161,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
     }
     return 0;
   }
+  void store_held();
   bool forwards_delete(Timestamp position) const;
   void receive_raw(const RecordView& record, Flow& flow);
   void refuse_early_loss(const Flow& flow);
@@ -161,6 +182,9 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   ProcessorHost& host_;
   const Timestamp* processing_time_;
   RowStates* states_;
+  StoreBounds& bounds_;
+  std::optional<DecodedRows> decoded_;
+  std::unique_ptr<AggregateObject> merged_;
   Timestamp next_close_ = 0;    // open_from_ does not change before this time
   Timestamp pending_from_ = 0;  // no open or unemitted window has a lower position
   Timestamp time_ = 0;          // the highest seen in this run
@@ -172,8 +196,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
 };
 
 std::unique_ptr<WindowLogic> make_aligned_aggregator(const WindowParts& parts);
-// For counts in overlapping windows that are emitted on close.
-std::unique_ptr<WindowLogic> make_pane_counter(const WindowParts& parts);
+// For hopping windows. Requires: deferred_merging() is at least kAssociative.
+std::unique_ptr<WindowLogic> make_pane_aggregator(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_sliding_aggregator(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_session_aggregator(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_window_top(const WindowParts& parts);

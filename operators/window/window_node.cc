@@ -20,8 +20,8 @@ std::unique_ptr<WindowLogic> make_window_logic(const WindowParts& parts) {
     return make_sliding_aggregator(parts);
   }
   const bool overlaps = shape.kind == WindowKind::kHopping && shape.advance_ms < shape.size_ms;
-  if (overlaps && parts.input.is_count && parts.options.emit == Emit::kOnClose) {
-    return make_pane_counter(parts);
+  if (overlaps && deferred_merging(parts) >= Merging::kAssociative) {
+    return make_pane_aggregator(parts);
   }
   return make_aligned_aggregator(parts);
 }
@@ -32,6 +32,12 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
                              WindowInput input) {
   if (options.shape->kind == WindowKind::kSliding) {
     input.takes_null_values = false;
+  }
+  // A count calls no function that could throw.
+  if (input.objects != nullptr &&
+      !(input.is_count ? is_only_user_of_store(slot)
+                       : may_hold_objects(slot, site_.task, input.objects->traits))) {
+    input.objects = nullptr;
   }
   takes_null_values_ = input.takes_null_values;
   counts_partials_ = options.counts_partials;

@@ -170,6 +170,17 @@ TimeSlices slices_of(const Plan& plan, NodeId node, const WindowOptions& options
   });
 }
 
+bool hides_pre_aggregation(const GroupInput& input, const WindowOptions& options) {
+  return input.plan->group(input.group).key_changed && options.emit == Emit::kOnClose &&
+         !options.late_topic.has_value() && !options.counts_partials &&
+         !options.shape->is_processing_time && has_aligned_windows(options);
+}
+
+void offer_pre_aggregation(PlanBuilder& plan, NodeId node, PreAggregationOffer offer) {
+  plan.plan().pre_aggregations[plan.plan().nodes[node].stores.front()] =
+      std::make_shared<const PreAggregationOffer>(std::move(offer));
+}
+
 Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration& store,
                    FactoryPtr merge) {
   constexpr std::string_view kPrefix = "COGROUPKSTREAM-AGGREGATE-";

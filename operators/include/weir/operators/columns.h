@@ -297,6 +297,9 @@ class Columns {
     if (!std::is_integral_v<internal::PlainOf<TypeOf<Member>>>) {
       added.list_.summary.depends_on_order = true;  // because of rounding
     }
+    added.list_.summary.has_narrow_sum |=
+        sizeof(internal::PlainOf<TypeOf<Member>>) < sizeof(std::int64_t);
+    added.list_.summary.is_associative &= internal::ExactNumber<internal::PlainOf<TypeOf<Member>>>;
     return added;
   }
   template <class Member, class F, class IsBetter>
@@ -311,10 +314,11 @@ class Columns {
     };
     Columns added = fold(name, member, std::move(value_of), skip_nan,
                          [is_better](auto& best, const auto& x, const std::string& /*column*/) {
-                           if (is_better(x, best) || internal::is_nan(best)) {
+                           if (internal::replaces_extreme(x, best, is_better)) {
                              best = x;
                            }
                          });
+    added.list_.summary.is_commutative &= internal::HasNoTies<internal::PlainOf<TypeOf<Member>>>;
     if (!internal::kIsOptional<TypeOf<Member>>) {
       added.list_.summary.need_values.push_back(list_.summary.members.size());
     }

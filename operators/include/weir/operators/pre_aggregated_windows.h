@@ -19,7 +19,7 @@ namespace weir {
 /// A WindowedStream whose records are combined by key and window before they are repartitioned.
 ///
 /// With commutative functions, the stores, the final results and the late records are the same. It
-/// has no effect on sliding windows or on functions that take null values. See
+/// repartitions single records for sliding windows and for functions that take null values. See
 /// `docs/reference/windows.md`. Errors and threading are as for Stream.
 template <class K, class V>
 class PreAggregatedWindows
@@ -69,11 +69,14 @@ class PreAggregatedWindows
   template <internal::Reducer<Value> F>
     requires std::same_as<internal::ReducedTo<F, Value>, Value>
   Results<Value> reduce(WindowStore<Key, Value> store, F function) const {
-    if (!combines() || internal::ReducesNulls<F, V>) {
+    if (internal::ReducesNulls<F, V>) {
       return uncombined().reduce(store, std::move(function));
     }
+    if (!combines()) {
+      return uncombined().reduce_associatively(store, function);
+    }
     return Partials<Value>(combined<Value>(internal::ReduceFold<Value, F>{function}), options_)
-        .reduce(store, function);
+        .reduce_associatively(store, function);
   }
 
   /// Like `WindowedStream::aggregate()`, with `merge(earlier, later)` to combine two aggregates.
@@ -85,10 +88,10 @@ class PreAggregatedWindows
              std::same_as<internal::ReducedTo<Merge, A>, A>
   Results<A> aggregate(WindowStore<Key, A> store, Init init, F function, Merge merge) const {
     if (!combines() || internal::AggregatesNulls<F, Key, V, A>) {
-      return uncombined().aggregate(store, std::move(init), std::move(function));
+      return uncombined().aggregate(store, std::move(init), std::move(function), std::move(merge));
     }
     const internal::AggregateFold<A, Init, F> fold{std::move(init), std::move(function)};
-    return Partials<A>(combined<A>(fold), options_).reduce(store, std::move(merge));
+    return Partials<A>(combined<A>(fold), options_).reduce_associatively(store, merge);
   }
 
   /// Computes several aggregates in one row; see Columns.
@@ -143,8 +146,7 @@ class PreAggregatedWindows
   template <class A, class Fold>
   internal::GroupInput combined(const Fold& fold, const std::string& meaning = {}) const {
     return internal::combined_input<K, V, A>(
-        {input_.plan, input_.group, slices(), internal::describe_windows(options_) + meaning},
-        fold);
+        internal::window_pre_aggregation(input_, options_, meaning), fold);
   }
 
   internal::GroupInput input_;

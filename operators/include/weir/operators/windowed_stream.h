@@ -106,6 +106,19 @@ class WindowedStream : public NamedAggregations<WindowedStream<K, V, Windows>, i
         store, {.initial = internal::initializer_of<A>(std::move(init))},
         internal::aggregating_adder<Key, V, A>(std::move(function)));
   }
+  /// Does the same, with `merge(earlier, later)` to combine two aggregates. With `Emit::kOnClose`,
+  /// overlapping windows then share the work for a record. `merge` must be associative, with
+  /// `init()` as its identity element. Neither function can delete the window.
+  template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F,
+            internal::Reducer<A> Merge>
+    requires(!kHasSessions) && std::same_as<internal::AggregatedTo<F, Key, Value, A>, A> &&
+            std::same_as<internal::ReducedTo<Merge, A>, A>
+  Results<A> aggregate(WindowStore<Key, A> store, Init init, F function, Merge merge) const {
+    return add<A, A>(store,
+                     internal::mergeable_functions<Key, A>(
+                         internal::initializer_of<A>(std::move(init)), std::move(merge)),
+                     internal::aggregating_adder<Key, V, A>(std::move(function)));
+  }
   /// Aggregates the values of each key and session window.
   ///
   /// For each record, `merge([key,] earlier, later)` folds the sessions that the record joins into
@@ -146,6 +159,12 @@ class WindowedStream : public NamedAggregations<WindowedStream<K, V, Windows>, i
   }
 
   /// @cond INTERNAL
+  template <class F>
+  Results<Value> reduce_associatively(Store<Value> store, const F& function) const {
+    return add<Value, Value>(store, internal::mergeable_functions<Key, Value>({}, function),
+                             internal::reducing_adder<Key, V>(function));
+  }
+
   WEIR_USAGE(reduce, "reduce(WindowStore<K, V> or SessionStore<K, V>, reducer): " WEIR_REDUCER);
   WEIR_USAGE(aggregate,
              "aggregate(store, columns), aggregate(WindowStore<K, A>, init, aggregator) or "
@@ -155,11 +174,31 @@ class WindowedStream : public NamedAggregations<WindowedStream<K, V, Windows>, i
 
  private:
   Results<std::int64_t> add_count(const Store<std::int64_t>& store) const {
-    return add<std::int64_t, std::int64_t>(store, {.initial = [] { return std::int64_t{0}; }}, {});
+    using Count = std::int64_t;
+    const internal::NodeId node = add_node<Count>(store, internal::count_functions<Key>(), {});
+    if constexpr (!kHasSessions && internal::is_lossless<Value>()) {
+      if (internal::hides_pre_aggregation(input_, options_)) {
+        internal::WindowOptions options = options_;
+        options.counts_partials = true;
+        const internal::PreAggregation how = internal::window_pre_aggregation(input_, options_, {});
+        internal::offer_pre_aggregation(
+            *input_.plan, node,
+            {internal::combining_ends<K, V, Count>(how,
+                                                   internal::CountFold{internal::kIsOptional<V>}),
+             internal::make_factory<internal::WindowFactory<Key, Count, Count, ResultKey>>(
+                 options, internal::count_functions<Key>(), internal::Adder<Key, Count, Count>())});
+      }
+    }
+    return Results<Count>({input_.plan, node});
   }
   template <class R, class A>
   Results<R> add(const Store<A>& store, internal::AggregateFunctions<Key, A> functions,
                  internal::Adder<Key, V, A> adder) const {
+    return Results<R>({input_.plan, add_node<A>(store, std::move(functions), std::move(adder))});
+  }
+  template <class A>
+  internal::NodeId add_node(const Store<A>& store, internal::AggregateFunctions<Key, A> functions,
+                            internal::Adder<Key, V, A> adder) const {
     internal::PlanBuilder& plan = *input_.plan;
     const bool is_reduce = !functions.initial;
     const internal::NodeId node = plan.add_aggregation(
@@ -168,7 +207,7 @@ class WindowedStream : public NamedAggregations<WindowedStream<K, V, Windows>, i
         internal::make_factory<internal::WindowFactory<K, V, A, ResultKey>>(
             options_, std::move(functions), std::move(adder)));
     internal::apply_window_options(plan, node);
-    return Results<R>({input_.plan, node});
+    return node;
   }
 
   internal::GroupInput input_;

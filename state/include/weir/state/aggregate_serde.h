@@ -300,6 +300,7 @@ struct Serde<T> {
   static constexpr bool kIsAggregate = true;
   static constexpr char kFormat = 1;
   using InPlaceSerde = Serde;
+  using MemberReferences = decltype(internal::members_of(std::declval<T&>()));
   /// @endcond
 
   /// Returns the type layout, which an application records to detect a changed type.

@@ -19,6 +19,49 @@
 
 namespace weir {
 
+/// @cond INTERNAL
+namespace internal {
+
+// False if an aggregate has more members than its description.
+template <class T>
+constexpr bool describes_all_members() {
+  constexpr auto kCount = []<template <class...> class List, class... Members>(List<Members...>) {
+    return sizeof...(Members);
+  }(boost::describe::describe_members<T, boost::describe::mod_any_access>());
+  return !takes_members<T>(std::make_index_sequence<kCount + 1>());
+}
+
+// Whether reading the JSON of a value is known to give the same value. Depth ends a recursive type.
+template <class T, int Depth = 6>
+constexpr bool is_lossless_json() {
+  if constexpr (Depth == 0 || requires { typename T::hasher; }) {  // its order would change
+    return false;
+  } else if constexpr (kIsOptional<T> || JsonContainer<T> ||
+                       (kIsTupleLike<T> && std::ranges::range<T>)) {
+    using Element = typename T::value_type;
+    return !(kIsOptional<T> && kIsOptional<Element>) && is_lossless_json<Element, Depth - 1>();
+  } else if constexpr (kIsTupleLike<T>) {
+    return []<std::size_t... Index>(std::index_sequence<Index...> /*indexes*/) {
+      return (is_lossless_json<std::remove_const_t<std::tuple_element_t<Index, T>>, Depth - 1>() &&
+              ...);
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+  } else if constexpr (DescribedStruct<T> && std::is_aggregate_v<T>) {
+    return describes_all_members<T>() && []<template <class...> class List, class... Members>(
+                                             List<Members...>) {
+      return (is_lossless_json<std::remove_cvref_t<decltype(std::declval<T&>().*Members::pointer)>,
+                               Depth - 1>() &&
+              ...);
+    }(boost::describe::describe_members<T, boost::describe::mod_any_access>());
+  } else {
+    return (std::is_arithmetic_v<T> && sizeof(T) <= sizeof(double)) ||
+           std::same_as<T, std::string> || kIsDuration<T> || kIsSystemTime<T> || kIsDecimal<T> ||
+           kIsEpoch<T> || DescribedEnum<T>;
+  }
+}
+
+}  // namespace internal
+/// @endcond
+
 /// Serializes a struct that is declared with Boost.Describe as compact UTF-8 JSON with sorted
 /// object keys.
 ///
@@ -99,6 +142,9 @@ struct JsonSerde {
   {
     return internal::json_shape_of<T>();
   }
+  static constexpr bool keeps_values() {
+    return internal::has_described_struct<T>() && internal::is_lossless_json<T>();
+  }
   static std::string_view member_name(T& value, const void* address)
     requires(internal::has_described_struct<T>())
   {
@@ -110,19 +156,6 @@ struct JsonSerde {
 /// @cond INTERNAL
 template <internal::MarkedJson T>
 struct Serde<T> : JsonSerde<T> {};
-
-namespace internal {
-
-// False if an aggregate has more members than its description.
-template <class T>
-constexpr bool describes_all_members() {
-  constexpr auto kCount = []<template <class...> class List, class... Members>(List<Members...>) {
-    return sizeof...(Members);
-  }(boost::describe::describe_members<T, boost::describe::mod_any_access>());
-  return !takes_members<T>(std::make_index_sequence<kCount + 1>());
-}
-
-}  // namespace internal
 /// @endcond
 
 /// Serializes arbitrary JSON documents, unless the program has its own `Serde<nlohmann::json>`.

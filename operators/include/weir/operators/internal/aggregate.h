@@ -1,8 +1,11 @@
 #pragma once
 
+#include <weir/operators/internal/aggregate_object.h>
+#include <weir/operators/internal/row_states.h>
 #include <weir/operators/internal/store_operator.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -19,18 +22,29 @@ class CountCore : public StoreOperator {
   Applied apply(Entry* entry, NullableBytes stored, const Input& input, const Flow& flow) final;
 };
 
+class DecodedRows;
+
 // The new value is computed from the stored one and the input.
 class CombineCore : public StoreOperator {
+ public:
+  ~CombineCore() override;
+  // Call once, before the first record.
+  void connect(const NodeSlot& slot, Wiring& wiring, AggregateMaker& maker);
+  void emit(const Entry& entry, NullableBytes old_value, Flow& flow) final;
+
  protected:
-  using StoreOperator::StoreOperator;
-  enum class Step { kStore, kDelete, kFailed };
+  CombineCore(const NodeSite& site, StoreCache& cache, const RawChecks& checks);
   Applied apply(Entry* entry, NullableBytes stored, const Input& input, const Flow& flow) final;
-  // Appends the new value to `out` (empty on entry).
-  virtual Step combine(NullableBytes stored, const Input& input, const Flow& flow,
-                       std::string& out) = 0;
+  void store_decoded_rows();
+
+  // Of the record that is being added.
+  const Input* input_ = nullptr;
+  const Flow* flow_ = nullptr;
 
  private:
-  std::string scratch_;
+  std::unique_ptr<AggregateObject> aggregate_;
+  std::unique_ptr<RowStates> states_;     // null unless columns have states
+  std::unique_ptr<DecodedRows> decoded_;  // null if each update is encoded
 };
 
 // K and V as they come in (either may be optional), R as it goes out.
@@ -60,92 +74,98 @@ class AggregateNode : public TableNode<PlainOf<K>, PlainOf<R>, Core>, public Rec
       this->update_typed(*key, &value, flow);
     }
   }
+};
+
+template <class K, class V>
+using CountNode = AggregateNode<CountCore, K, V, std::int64_t>;
+
+template <class K, class V, class R>
+class CombineNode : public AggregateNode<CombineCore, K, V, R>,
+                    public AggregateMakerOf<PlainOf<R>> {
+ public:
+  CombineNode(const NodeSite& site, StoreCache& cache, bool sends_old_values)
+      : AggregateNode<CombineCore, K, V, R>(site, cache, sends_old_values),
+        AggregateMakerOf<PlainOf<R>>(site.task) {}
+
+  void flush_buffered(Timestamp /*stream_time*/, bool early) final {
+    if (!early) {
+      this->store_decoded_rows();
+    }
+  }
 
  protected:
-  // Null: it cannot be read and the task has failed. Valid until the next call.
-  const PlainOf<V>* value_of(const StoreOperator::Input& input) {
-    if (input.typed != nullptr) {
-      return static_cast<const PlainOf<V>*>(input.typed);
+  // Valid until the next call.
+  const PlainOf<V>& current_value() {
+    const StoreOperator::Input& input = *this->input_;
+    return input.typed != nullptr ? *static_cast<const PlainOf<V>*>(input.typed)
+                                  : decoded(input.value, value_, "value");
+  }
+  // On an error, it fails the task and throws.
+  template <class T>
+  const T& decoded(NullableBytes bytes, std::optional<T>& out, const char* what) {
+    if (!decode_own<T>(bytes, out, this->site_.task, what)) {
+      throw_returned(this->site_.task.status().error());
     }
-    return decode_own<PlainOf<V>>(input.value, value_, this->site_.task, "value") ? &*value_
-                                                                                  : nullptr;
+    return *out;
   }
 
  private:
   std::optional<PlainOf<V>> value_;
 };
 
-template <class K, class V>
-using CountNode = AggregateNode<CountCore, K, V, std::int64_t>;
-
 template <class K, class V, class F>
-class ReduceNode final : public AggregateNode<CombineCore, K, V, ReducedTo<F, PlainOf<V>>> {
+class ReduceNode final : public CombineNode<K, V, ReducedTo<F, PlainOf<V>>> {
   using Value = PlainOf<V>;
-  using Base = AggregateNode<CombineCore, K, V, ReducedTo<F, Value>>;
-  using Step = CombineCore::Step;
+  using Reduced = ReducedTo<F, Value>;
 
  public:
   ReduceNode(const NodeSite& site, StoreCache& cache, bool sends_old_values, const F& function)
-      : Base(site, cache, sends_old_values), function_(function) {}
+      : CombineNode<K, V, Reduced>(site, cache, sends_old_values), function_(function) {}
 
  protected:
-  Step combine(NullableBytes stored, const StoreOperator::Input& input, const Flow& /*flow*/,
-               std::string& out) override {
-    const Value* value = this->value_of(input);
-    if (value == nullptr) {
-      return Step::kFailed;
+  void add_record(std::optional<Value>& reduced, ByteView& /*states*/) override {
+    const Value& value = this->current_value();
+    if (reduced.has_value()) {
+      replace_aggregate<Value>(reduced,
+                               Reduced(invoke_users(function_, std::as_const(*reduced), value)));
+    } else if constexpr (is_lossless<Value>()) {
+      reduced.emplace(value);
+    } else {  // it may not be copyable
+      std::string bytes;
+      append_bytes(value, bytes);
+      this->decoded(ByteView(bytes), reduced, "value");
     }
-    if (stored.is_null()) {
-      append_bytes(*value, out);
-      return Step::kStore;
-    }
-    if (!decode_own<Value>(stored, stored_, this->site_.task, "value in store")) {
-      return Step::kFailed;
-    }
-    const ReducedTo<F, Value> result(invoke_users(function_, std::as_const(*stored_), *value));
-    return append_bytes(result, out) ? Step::kStore : Step::kDelete;
   }
 
  private:
   F function_;
-  std::optional<Value> stored_;
 };
 
 template <class K, class V, class A, class Init, class F>
-class AggregateByNode final
-    : public AggregateNode<CombineCore, K, V, AggregatedTo<F, PlainOf<K>, PlainOf<V>, A>> {
+class AggregateByNode final : public CombineNode<K, V, AggregatedTo<F, PlainOf<K>, PlainOf<V>, A>> {
   using Key = PlainOf<K>;
   using Value = PlainOf<V>;
-  using Base = AggregateNode<CombineCore, K, V, AggregatedTo<F, Key, Value, A>>;
-  using Step = CombineCore::Step;
+  using Aggregated = AggregatedTo<F, Key, Value, A>;
 
  public:
   AggregateByNode(const NodeSite& site, StoreCache& cache, bool sends_old_values, const Init& init,
                   const F& function)
-      : Base(site, cache, sends_old_values), init_(init), function_(function) {}
+      : CombineNode<K, V, Aggregated>(site, cache, sends_old_values),
+        init_(init),
+        function_(function) {}
 
  protected:
-  Step combine(NullableBytes stored, const StoreOperator::Input& input, const Flow& /*flow*/,
-               std::string& out) override {
-    TaskContext& task = this->site_.task;
-    const Value* value = this->value_of(input);
-    if (value == nullptr) {
-      return Step::kFailed;
-    }
+  void add_record(std::optional<A>& aggregate, ByteView& /*states*/) override {
+    const Value& value = this->current_value();
+    const Key* key = nullptr;
     if constexpr (kAggregatorTakesKey<F, Key, Value, A>) {
-      if (!decode_own<Key>(input.key, key_, task, "key")) {
-        return Step::kFailed;
-      }
+      key = &this->decoded(this->input_->key, key_, "key");
     }
-    std::optional<A> aggregate;
-    if (stored.is_null()) {
+    if (!aggregate.has_value()) {
       aggregate.emplace(invoke_users(init_));
-    } else if (!decode_own<A>(stored, aggregate, task, "value in store")) {
-      return Step::kFailed;
     }
-    const AggregatedTo<F, Key, Value, A> result(call_aggregator(
-        function_, key_.has_value() ? &*key_ : nullptr, *value, std::move(*aggregate)));
-    return append_bytes(result, out) ? Step::kStore : Step::kDelete;
+    replace_aggregate<A>(aggregate,
+                         Aggregated(call_aggregator(function_, key, value, std::move(*aggregate))));
   }
 
  private:

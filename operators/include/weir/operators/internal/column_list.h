@@ -65,6 +65,10 @@ struct ColumnSummary {
   std::size_t distinct_counts = 0;
   bool repeats_member = false;
   bool depends_on_order = false;
+  bool is_associative = true;   // nothing is rounded, so records can be merged in groups
+  bool is_commutative = true;   // and the groups in any order
+  bool has_narrow_sum = false;  // of fewer than 64 bits
+  bool has_quantiles = false;
   bool compares_times = false;
   bool has_states = false;
   bool has_invalid_quantile = false;
@@ -166,9 +170,13 @@ struct ColumnList {
 
   void add_stateful(Stateful added) {
     summary.has_states = true;
+    const Statistic statistic = added.column.statistic;
+    const bool is_quantile =
+        statistic == Statistic::kQuantile || statistic == Statistic::kExactQuantile;
+    summary.has_quantiles |= is_quantile;
     // The others depend on it through rounding, or through equal timestamps.
-    summary.depends_on_order |= added.column.statistic != Statistic::kQuantile &&
-                                added.column.statistic != Statistic::kExactQuantile;
+    summary.depends_on_order |= !is_quantile;
+    summary.is_associative &= statistic != Statistic::kMean && statistic != Statistic::kStddev;
     stateful.push_back(std::move(added));
   }
 

@@ -2,6 +2,7 @@
 
 #include <weir/operators/columns.h>
 #include <weir/operators/internal/aggregate.h>
+#include <weir/operators/internal/columns_fold.h>
 #include <weir/operators/internal/window_plan.h>
 
 #include <algorithm>
@@ -33,6 +34,10 @@ class DistinctValues {
 std::unique_ptr<DistinctValues> make_distinct_values(const NodeSlot& slot, Wiring& wiring,
                                                      std::size_t counts);
 
+Merging merging_of(const ColumnSummary& columns);
+// Whether the results are the same however the records are divided among tasks.
+bool hides_pre_aggregation(const ColumnSummary& columns);
+
 template <class V, class Row>
 class ColumnsAggregator {
  public:
@@ -56,7 +61,7 @@ class ColumnsAggregator {
       columns_.summary.rethrow_for(where.key);
     }
   }
-  // Merges two sessions.
+  // Requires: there are no distinct counts.
   void merge(ByteView key, Row& row, ByteView& states, const Row& later, ByteView later_states) {
     try {
       columns_.merge(row, later);
@@ -103,39 +108,25 @@ class ColumnsAggregator {
 };
 
 template <class K, class In, class V, class Row>
-class ColumnsNode final : public AggregateNode<CombineCore, K, In, Row> {
-  using Step = CombineCore::Step;
-
+class ColumnsNode final : public CombineNode<K, In, Row> {
  public:
   ColumnsNode(const NodeSlot& slot, Wiring& wiring, const ColumnList<V, Row>& columns)
-      : AggregateNode<CombineCore, K, In, Row>(NodeSite{wiring.task(), slot.name},
-                                               wiring.store(slot.stores.front()),
-                                               slot.sends_old_values),
-        aggregator_(slot, wiring, columns),
-        states_(make_row_states(slot, wiring)) {}
+      : CombineNode<K, In, Row>(NodeSite{wiring.task(), slot.name},
+                                wiring.store(slot.stores.front()), slot.sends_old_values),
+        aggregator_(slot, wiring, columns) {
+    this->traits.can_grow |= columns.summary.has_quantiles;
+    this->connect(slot, wiring, *this);
+  }
 
  protected:
-  Step combine(NullableBytes stored, const StoreOperator::Input& input, const Flow& flow,
-               std::string& out) override {
-    const PlainOf<In>* value = this->value_of(input);
-    std::optional<Row> row;
-    if (value == nullptr ||
-        (!stored.is_null() && !decode_own<Row>(stored, row, this->site_.task, "value in store"))) {
-      return Step::kFailed;
-    }
-    const Timestamp time = flow.record.timestamp;
-    ByteView states = states_ != nullptr && row.has_value() ? states_->get(input.key) : ByteView();
-    aggregator_.add({.key = input.key, .timestamp = time}, *value, flow.exact_time(), row, states);
-    append_bytes(*row, out);
-    if (states_ != nullptr) {
-      states_->put(input.key, states, time);
-    }
-    return Step::kStore;
+  void add_record(std::optional<Row>& row, ByteView& states) override {
+    const Flow& flow = *this->flow_;
+    aggregator_.add({.key = this->input_->key, .timestamp = flow.record.timestamp},
+                    this->current_value(), flow.exact_time(), row, states);
   }
 
  private:
   ColumnsAggregator<V, Row> aggregator_;
-  std::unique_ptr<RowStates> states_;  // null if no column has a state
 };
 
 template <class K, class In, class V, class Row>
@@ -176,8 +167,16 @@ class WindowColumnsFactory final : public WindowFactoryBase {
       shared->aggregator.merge(node.row.key, earlier, node.states, later, node.other_states);
       return std::optional<Row>(std::move(earlier));
     };
+    const auto merge_later = [shared](ByteView key, std::optional<Row>& row, ByteView& states,
+                                      const Row& later, ByteView later_states) {
+      shared->aggregator.merge(key, *row, states, later, later_states);
+    };
     auto node = make_node<WindowNode<K, In, Row, ResultKey>>(
-        slot, wiring, options(), AggregateFunctions<Key, Row>{.merge = merge},
+        slot, wiring, options(),
+        AggregateFunctions<Key, Row>{.merge = merge,
+                                     .merge_later = merge_later,
+                                     .merging = merging_of(columns_.summary),
+                                     .has_growing_states = columns_.summary.has_quantiles},
         Adder<Key, In, Row>{add, false});
     shared->node = node.get();
     return wire<K, In>(slot, wiring, std::move(node));
@@ -203,9 +202,22 @@ template <class K, class In, class ResultKey, class Store, class V, class Row>
 Handle add_window_columns(const GroupInput& input, const WindowOptions& options, const Store& store,
                           const Columns<V, Row>& columns) {
   const auto list = columns.template list_for<K>(store.name);
-  return plan_columns(input, declare_window_store(*input.plan, options, store), list.summary,
-                      &options,
-                      make_factory<WindowColumnsFactory<K, In, V, Row, ResultKey>>(options, list));
+  Handle added =
+      plan_columns(input, declare_window_store(*input.plan, options, store), list.summary, &options,
+                   make_factory<WindowColumnsFactory<K, In, V, Row, ResultKey>>(options, list));
+  using Key = PlainOf<K>;
+  if constexpr (std::is_same_v<PlainOf<In>, V> && std::is_same_v<ResultKey, Windowed<Key>> &&
+                is_lossless<V>() && is_lossless<Row>()) {
+    if (hides_pre_aggregation(input, options) && hides_pre_aggregation(list.summary)) {
+      using Partial = PartialRow<Row>;
+      const PreAggregation how = window_pre_aggregation(input, options, " " + list.summary.text);
+      offer_pre_aggregation(
+          *input.plan, added.node,
+          {combining_ends<K, In, Partial>(how, ColumnsFold<V, Row>(list)),
+           make_factory<WindowColumnsFactory<Key, Partial, V, Row, ResultKey>>(options, list)});
+    }
+  }
+  return added;
 }
 
 }  // namespace weir::internal

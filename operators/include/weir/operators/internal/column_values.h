@@ -2,6 +2,7 @@
 
 #include <weir/operators/internal/decimal_sum.h>
 #include <weir/operators/internal/projection.h>
+#include <weir/state/decimal.h>
 
 #include <chrono>
 #include <cmath>
@@ -49,6 +50,16 @@ template <class T>
 inline constexpr bool kIsFloatDuration = false;
 template <std::floating_point Rep, class Period>
 inline constexpr bool kIsFloatDuration<std::chrono::duration<Rep, Period>> = true;
+
+template <class T>
+concept ExactNumber = std::is_integral_v<T> || kIsWholeDuration<T> || kIsDecimal<T>;
+
+// Of two different values, one is the greater.
+template <class T>
+concept HasNoTies = ExactNumber<T> || std::is_floating_point_v<T> ||
+                    std::is_same_v<T, std::string> || requires(const T& time) {
+                      { time.time_since_epoch() } -> ExactNumber;
+                    };
 
 template <class Member, class F, class V>
 concept NarrowingColumn =
@@ -153,6 +164,17 @@ bool is_nan([[maybe_unused]] const T& value) {
   } else {
     return false;
   }
+}
+
+// It takes -0 as less than 0, so that an extreme does not depend on the order of the values.
+template <class T, class IsBetter>
+bool replaces_extreme(const T& value, const T& best, IsBetter is_better) {
+  if constexpr (std::is_floating_point_v<T>) {
+    if (value == 0 && best == 0) {
+      return is_better(std::copysign(T{1}, value), std::copysign(T{1}, best));
+    }
+  }
+  return is_better(value, best) || is_nan(best);
 }
 
 }  // namespace weir::internal

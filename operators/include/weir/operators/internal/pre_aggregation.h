@@ -301,20 +301,27 @@ struct PreAggregation {
   std::string_view store = {};  // the key-value store that merges them, for prefetching
 };
 
+// Requires: has_aligned_windows(). `meaning` describes the aggregate.
+PreAggregation window_pre_aggregation(const GroupInput& input, const WindowOptions& options,
+                                      const std::string& meaning);
+
+template <class K, class V, class A, class Fold>
+RepartitionFactories combining_ends(const PreAggregation& how, const Fold& fold) {
+  using Combiner = CombinerFactory<K, V, A, Fold>;
+  using Source = PartialSourceFactory<PlainOf<K>, PlainOf<V>, A, Fold>;
+  return {.make_sink = [slices = how.slices, fold](std::string topic) -> FactoryPtr {
+            return make_factory<Combiner>(std::move(topic), slices, fold);
+          },
+          .source = make_factory<Source>(std::string(how.store), fold),
+          .layout = {layout_of<K>(), partial_layout(layout_of<V>(), layout_of<A>(), how.meaning)}};
+}
+
 // The partial aggregates of a group, as the input of the aggregation that merges them.
 // Requires: the group's key has changed.
 template <class K, class V, class A, class Fold>
 GroupInput combined_input(const PreAggregation& how, const Fold& fold) {
-  using Combiner = CombinerFactory<K, V, A, Fold>;
-  using Source = PartialSourceFactory<PlainOf<K>, PlainOf<V>, A, Fold>;
-  return {
-      how.plan,
-      add_unshared_group(*how.plan, how.group, how.plan->group(how.group).parent),
-      {.make_sink = [slices = how.slices, fold](std::string topic) -> FactoryPtr {
-         return make_factory<Combiner>(std::move(topic), slices, fold);
-       },
-       .source = make_factory<Source>(std::string(how.store), fold),
-       .layout = {layout_of<K>(), partial_layout(layout_of<V>(), layout_of<A>(), how.meaning)}}};
+  return {how.plan, add_unshared_group(*how.plan, how.group, how.plan->group(how.group).parent),
+          combining_ends<K, V, A>(how, fold)};
 }
 
 }  // namespace weir::internal

@@ -182,6 +182,9 @@ class StoreNodeFactory final : public NodeFactory {
                                      arguments...);
         },
         arguments_);
+    if constexpr (std::is_base_of_v<CombineCore, NodeType>) {
+      node->connect(slot, wiring, *node);
+    }
     // On the raw path, a function's argument is decoded a second time after its check.
     constexpr bool kDecodesTwice = std::is_base_of_v<CombineCore, NodeType> && !kIsCheapToDecode<V>;
     RawReceiver* raw = kDecodesTwice ? nullptr : node->raw_receiver();

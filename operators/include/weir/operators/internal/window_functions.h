@@ -76,4 +76,26 @@ auto merger_of(F function) {
   };
 }
 
+// `merge` takes (earlier, later), and is associative.
+template <class Key, class A, class Merge>
+AggregateFunctions<Key, A> mergeable_functions(std::function<A()> initial, Merge merge) {
+  return {.initial = std::move(initial),
+          .merge_later =
+              [call = std::move(merge)](ByteView /*key*/, std::optional<A>& earlier,
+                                        ByteView& /*states*/, const A& later,
+                                        ByteView /*later_states*/) mutable {
+                replace_aggregate<A>(earlier,
+                                     A(invoke_users(call, std::as_const(*earlier), later)));
+              },
+          .merging = Merging::kAssociative};
+}
+
+template <class Key>
+AggregateFunctions<Key, std::int64_t> count_functions() {
+  auto functions =
+      mergeable_functions<Key, std::int64_t>([] { return std::int64_t{0}; }, std::plus<>());
+  functions.merging = Merging::kCommutative;
+  return functions;
+}
+
 }  // namespace weir::internal

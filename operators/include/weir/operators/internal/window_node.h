@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/aggregate_object.h>
 #include <weir/operators/internal/row_states.h>
 #include <weir/operators/internal/sink_nodes.h>
 #include <weir/operators/internal/store_operator.h>
@@ -81,7 +82,8 @@ struct WindowInput {
   bool takes_null_values = false;
   CheckBytes check_key = nullptr;
   CheckBytes check_value = nullptr;
-  TopInput* top = nullptr;  // a top-N reads its records here, and only calls forward()
+  TopInput* top = nullptr;            // a top-N reads its records here, and only calls forward()
+  AggregateMaker* objects = nullptr;  // null if each update must be stored at once
 };
 
 // The untyped part of WindowNode.
@@ -127,8 +129,12 @@ class WindowNodeBase : public Node, public WindowTypes {
 
 template <class Key, class A>
 struct AggregateFunctions {
-  std::function<A()> initial = {};  // empty in a reduce
-  std::function<std::optional<A>(const Key&, A&&, A&&)> merge = {};
+  std::function<A()> initial = {};                                   // empty in a reduce
+  std::function<std::optional<A>(const Key&, A&&, A&&)> merge = {};  // of sessions
+  // As in AggregateMakerOf. Empty with Merging::kNone.
+  std::function<void(ByteView, std::optional<A>&, ByteView&, const A&, ByteView)> merge_later = {};
+  Merging merging = Merging::kNone;
+  bool has_growing_states = false;
 };
 
 // The functions are type-erased, so that all aggregations of the same types share one node class.
@@ -149,18 +155,21 @@ const PlainOf<T>& plain_of(const T& value) {
 }
 
 template <class K, class V, class A, class ResultKey>
-class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
+class WindowNode final : public WindowNodeBase, public Receiver<K, V>, public AggregateMakerOf<A> {
   using Key = PlainOf<K>;
 
  public:
   WindowNode(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options,
              AggregateFunctions<Key, A> functions, Adder<Key, V, A> adder)
       : WindowNodeBase({wiring.task(), slot.name}),
+        AggregateMakerOf<A>(wiring.task()),
         functions_(std::move(functions)),
         adder_(std::move(adder)) {
-    connect(
-        slot, wiring, options,
-        {*this, !adder_.add, adder_.takes_null_values, check_bytes_of<K>(), check_bytes_of<V>()});
+    this->traits.merging = functions_.merging;
+    this->traits.can_grow |= functions_.has_growing_states;
+    connect(slot, wiring, options,
+            {*this, !adder_.add, adder_.takes_null_values, check_bytes_of<K>(), check_bytes_of<V>(),
+             nullptr, this});
   }
 
   Emitter<ResultKey, Change<A>>& emitter() { return emitter_; }
@@ -213,6 +222,24 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
   }
 
  private:
+  void add_record(std::optional<A>& aggregate, ByteView& its_states) override {
+    if (!aggregate.has_value() && functions_.initial) {
+      aggregate.emplace(functions_.initial());
+    }
+    if constexpr (std::is_same_v<A, std::int64_t>) {
+      if (!adder_.add) {
+        *aggregate += weight;
+        return;
+      }
+    }
+    states = its_states;
+    replace_aggregate(aggregate, adder_.add(*key_, *value_, std::move(aggregate)));
+    its_states = std::exchange(states, {});
+  }
+  void merge_later(ByteView key, std::optional<A>& aggregate, ByteView& its_states, const A& later,
+                   ByteView later_states) override {
+    functions_.merge_later(key, aggregate, its_states, later, later_states);
+  }
   ByteView key_bytes(const Flow& flow) {
     if (flow.has_key_bytes) {
       return flow.key_bytes.view_or_empty();

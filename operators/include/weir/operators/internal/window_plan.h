@@ -58,6 +58,15 @@ bool reads_final_results(const Plan& plan, NodeId node);
 // Requires: has_aligned_windows().
 TimeSlices slices_of(const Plan& plan, NodeId node, const WindowOptions& options);
 
+// What replaces a repartition and the windows behind it, if the application chooses to pre-aggregate.
+struct PreAggregationOffer {
+  RepartitionFactories ends;
+  FactoryPtr windows;
+};
+// Whether the input is repartitioned, and the windows show neither its records nor their updates.
+bool hides_pre_aggregation(const GroupInput& input, const WindowOptions& options);
+void offer_pre_aggregation(PlanBuilder& plan, NodeId node, PreAggregationOffer offer);
+
 struct CogroupPart {
   GroupInput input;
   FactoryPtr factory;

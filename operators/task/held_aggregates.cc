@@ -1,0 +1,65 @@
+#include "operators/task/held_aggregates.h"
+
+#include "operators/plan/plan.h"
+
+#include <algorithm>
+#include <atomic>
+
+namespace weir::internal {
+namespace {
+
+std::atomic<std::size_t>& held_bytes_of_process() {
+  static std::atomic<std::size_t> bytes{0};
+  return bytes;
+}
+
+}  // namespace
+
+bool is_only_user_of_store(const NodeSlot& slot) {
+  const std::string& store = slot.stores.front();
+  return std::ranges::count_if(slot.plan->nodes, [&](const PlanNode& node) {
+           return std::ranges::count(node.stores, store) > 0 ||
+                  std::ranges::count(node.read_stores, store) > 0;
+         }) == 1;
+}
+
+// A function that throws has consumed the aggregate, and only its bytes can bring it back.
+bool may_hold_objects(const NodeSlot& slot, const TaskContext& task,
+                      const AggregateTraits& traits) {
+  return traits.is_lossless && task.response(ErrorStage::kProcessing) == ErrorResponse::kFail &&
+         is_only_user_of_store(slot);
+}
+
+std::size_t HeldAggregate::measure(const Flow& flow) {
+  constexpr std::size_t kRecordBytesMin = 16;
+  input_bytes_ += kRecordBytesMin + (flow.source == nullptr ? 0 : flow.source->value.size());
+  if (input_bytes_ < 2 * measured_at_) {
+    return 0;
+  }
+  measured_at_ = input_bytes_;
+  const EncodedAggregate encoded = object_->encode();
+  const std::size_t before = encoded_bytes_;
+  encoded_bytes_ = std::max(before, encoded.value.size() + encoded.states.size());
+  return encoded_bytes_ - before;
+}
+
+bool HeldMemory::grow() {
+  const std::size_t wanted = bytes_ + (bytes_ / 8);
+  const std::size_t more = wanted - charge_.bytes();
+  std::atomic<std::size_t>& total = held_bytes_of_process();
+  if (wanted > std::min(bytes_max_, store_.memory_limit() / 4) ||
+      total.load(std::memory_order_relaxed) + more > MemoryBudget::process().max_bytes() / 8) {
+    return false;
+  }
+  total.fetch_add(more, std::memory_order_relaxed);
+  charge_.set(wanted);
+  return true;
+}
+
+void HeldMemory::clear() {
+  held_bytes_of_process().fetch_sub(charge_.bytes(), std::memory_order_relaxed);
+  charge_.set(0);
+  bytes_ = 0;
+}
+
+}  // namespace weir::internal
