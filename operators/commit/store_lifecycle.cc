@@ -66,8 +66,11 @@ Result<StoreLifecycle::Tail> StoreLifecycle::prepare_restore(Backend& backend) {
     case state::CheckpointVerdict::kNoCheckpoint:
       break;
     case state::CheckpointVerdict::kRebuild:
-      WEIR_WARN("store is rebuilt from its changelog store={} partition={} reason=\"{}\"", name(),
-                changelog().partition.value(), decision.reason);
+      // Only a first restore leaves a checkpoint without a time. It begins again, which is no fault.
+      WEIR_LOG(position.has_value() && position->time == kNoTimestamp ? LogLevel::kInfo
+                                                                      : LogLevel::kWarn,
+               "store is rebuilt from its changelog store={} partition={} reason=\"{}\"", name(),
+               changelog().partition.value(), decision.reason);
       WEIR_TRY(store_->clear());
       break;
     case state::CheckpointVerdict::kChangelogLost:
