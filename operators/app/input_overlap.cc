@@ -142,7 +142,8 @@ class OverlapCheck {
   // A record without a valid time is left to the task, which applies the error policies.
   Status sample(const PlanNode& source, const TopicPartition& partition, Offset from,
                 InputTimes& times) {
-    const RecordProbe probe = source.factory->timestamp_extractor() ? source.probe : RecordProbe();
+    const RecordProbe probe =
+        source.factory->timestamp_extractor() ? source.input.probe : RecordProbe();
     const auto visit = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
       Result<ExactTime> time = ExactTime{record.timestamp};
       if (probe) {

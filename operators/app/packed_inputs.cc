@@ -31,7 +31,7 @@ bool may_store_text(const Plan& plan, const PlanNode& source) {
 class PackedProbe {
  public:
   explicit PackedProbe(const PlanNode& source)
-      : type_(source.row_type), time_(source.factory->timestamp_extractor()) {}
+      : type_(source.input.row_type), time_(source.factory->timestamp_extractor()) {}
 
   Result<ExactTime> operator()(const RecordView& record, const TopicPartition& /*partition*/,
                                const SerdeEnvironment* /*serdes*/) {
@@ -65,13 +65,13 @@ Topology with_packed_rows(const Topology& topology, const std::string& input) {
     return topology;
   }
   PlanNode& source = *std::ranges::find_if(plan->nodes, uses_input);
-  if (source.topics.size() != 1 || source.row_type.shape == nullptr ||
-      !can_pack(*source.row_type.shape) || source.factory->timestamp_extractor().takes_key ||
+  if (source.topics.size() != 1 || source.input.row_type.shape == nullptr ||
+      !can_pack(*source.input.row_type.shape) || source.factory->timestamp_extractor().takes_key ||
       passes_text_on(*plan, source) || may_store_text(*plan, source)) {
     return topology;
   }
-  source.has_packed_rows = true;
-  source.probe = PackedProbe(source);
+  source.input.has_packed_rows = true;
+  source.input.probe = PackedProbe(source);
   return Topology(std::move(plan));
 }
 

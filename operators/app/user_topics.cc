@@ -38,14 +38,14 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
             std::ranges::all_of(node.children,
                                 [&](NodeId id) { return plan.nodes[id].stores_input_bytes; }),
         .has_payload_time = time && !node.loads_first,
-        .probe = node.probe,
+        .probe = node.input.probe,
         .has_own_time_function = time && !time.is_member,
         .is_untimed = node.loads_first,
         .context_serdes = node.context_serdes,
         .has_timed_tombstones = time.takes_null_value,
-        .row_type = node.row_type,
+        .row_type = node.input.row_type,
         .time_member = time.is_member ? time : TimestampExtractor(),
-        .has_packed_rows = node.has_packed_rows};
+        .has_packed_rows = node.input.has_packed_rows};
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
     known.is_table = known.is_table && topic.is_table;

@@ -86,7 +86,7 @@ void PlanBuilder::separate_lanes() {
     source.key = plan_->nodes[shared].key;
     source.value = plan_->nodes[shared].value;
     source.layout = plan_->nodes[shared].layout;
-    source.probe = plan_->nodes[shared].probe;
+    source.input.probe = plan_->nodes[shared].input.probe;
     source.children = {id};
     plan_->nodes[id].parents = {own};
   }

@@ -38,6 +38,13 @@ struct PlanStore {
   std::shared_ptr<const ColumnSummary> columns = {};  // null unless it has the rows of Columns
 };
 
+// How the records of a user's topic are read outside a task.
+struct InputDecoding {
+  RecordProbe probe;
+  RowType row_type = {};         // of a stream
+  bool has_packed_rows = false;  // see with_packed_rows()
+};
+
 // One node of the logical plan. Topics are named as in describe(): internal ones without the
 // application id.
 struct PlanNode {
@@ -55,11 +62,9 @@ struct PlanNode {
   RecordLayout layout = {};
   ContextSerdes context_serdes = {};  // of a sink to users' topics
   FactoryPtr factory;                 // never null
-  RecordProbe probe;                  // of a source of a user's topic
-  RowType row_type;                   // likewise, of a stream
+  InputDecoding input;                // of a source of a user's topic
   LanesPtr lanes;                     // kLanes
   OrderUse order_use = OrderUse::kIfStateful;
-  bool has_packed_rows = false;      // kSource: see with_packed_rows()
   bool has_context_keys = false;     // kSource: see SourceDeclaration
   bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source
   bool follows_key_change = false;   // a processor with stores whose input was not repartitioned

@@ -113,8 +113,8 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
   node.value = source.value;
   node.layout = std::move(source.layout);
   node.has_context_keys = source.has_context_keys;
-  node.probe = std::move(source.probe);
-  node.row_type = source.row_type;
+  node.input.probe = std::move(source.probe);
+  node.input.row_type = source.row_type;
   return id;
 }
 

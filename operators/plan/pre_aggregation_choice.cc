@@ -33,12 +33,13 @@ bool is_only_stateful_step(const Plan& plan, NodeId window) {
 
 bool wants_partials(const Plan& plan, NodeId window, const RecordedPlan& recorded,
                     const RecordedPlan::Repartition& topic) {
-  if (const RecordedPlan::Repartition* before = recorded.find_repartition(topic.topic)) {
-    return before->value_layout.starts_with("partial<");
-  }
+  const RecordedPlan::Repartition* const before = recorded.find_repartition(topic.topic);
+  const bool is_wanted = before != nullptr ? before->value_layout.starts_with("partial<")
+                                           : topic.partitions >= kPreAggregatedPartitionsMin;
   // A window that is closed by a record instead of a stamp passes on the headers of that record.
-  return topic.is_ordered && plan_order(plan).roles[window] == ReleaseRole::kFollowsStamps &&
-         topic.partitions >= kPreAggregatedPartitionsMin && is_only_stateful_step(plan, window);
+  return is_wanted && topic.is_ordered &&
+         plan_order(plan).roles[window] == ReleaseRole::kFollowsStamps &&
+         is_only_stateful_step(plan, window);
 }
 
 }  // namespace

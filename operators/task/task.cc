@@ -340,7 +340,7 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
                           .is_internal = node.is_internal,
                           .is_only_counted = is_only_counted(*parts_.plan, node),
                           .extractor = node.factory->timestamp_extractor(),
-                          .has_packed_rows = node.has_packed_rows};
+                          .has_packed_rows = node.input.has_packed_rows};
   // Internal topics always have the timestamps that we gave them.
   const bool is_checked = source->is_internal && !input.extractor;
   std::unique_ptr<SourceEntry> entry = source->entry->open_input(input);

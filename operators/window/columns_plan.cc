@@ -55,16 +55,17 @@ Merging merging_of(const ColumnSummary& columns) {
   if (columns.distinct_counts > 0) {
     return Merging::kNone;  // their values are stored for each row
   }
-  if (!columns.is_associative) {
+  if (!columns.is_associative || columns.has_narrow_sum) {  // a part of such a sum can overflow
     return Merging::kSingleRecords;
   }
   return columns.is_commutative ? Merging::kCommutative : Merging::kAssociative;
 }
 
 // A column that reaches its limit must be changed, which unread partial aggregates would prevent.
+// The writer also evaluates late records, which must not fail.
 bool hides_pre_aggregation(const ColumnSummary& columns) {
   return merging_of(columns) == Merging::kCommutative && !columns.has_states &&
-         !columns.has_narrow_sum;
+         !columns.may_refuse_record;
 }
 
 Handle plan_columns(const GroupInput& input, StoreDeclaration store, const ColumnSummary& columns,

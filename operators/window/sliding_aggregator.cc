@@ -25,6 +25,7 @@ class SlidingAggregator final : public WindowAggregator {
       : WindowAggregator(parts),
         store_(parts.cache.store()),
         maker_(deferred_merging(parts) == Merging::kNone ? nullptr : parts.input.objects),
+        merges_singly_(deferred_merging(parts) == Merging::kSingleRecords),
         memory_(rows(), HeldMemory::kDeferredBytesMax),
         key_memory_(rows(), kKeyBytesMax) {}
 
@@ -76,9 +77,11 @@ class SlidingAggregator final : public WindowAggregator {
       busy.records.reset();
     }
     memory_.clear();
+    owed_merges_ = 0;
   }
 
  private:
+  static constexpr std::size_t kOwedMergesMax = 2'000'000;  // so that a commit stays short
   static constexpr std::size_t kBusyWindowsMin = 6;
   static constexpr std::size_t kKeyBytesMax = 8U << 20U;
   static constexpr std::size_t kBytesPerKey = 96;  // in the indexes
@@ -145,7 +148,8 @@ class SlidingAggregator final : public WindowAggregator {
     for (const Step& step : steps_) {
       records.mark_complete(step.start);
     }
-    if (memory_.is_full()) {
+    owed_merges_ += merges_singly_ ? busy_->windows + records.size() : 0;
+    if (memory_.is_full() || owed_merges_ > kOwedMergesMax) {
       store_deferred();
     }
   }
@@ -287,6 +291,8 @@ class SlidingAggregator final : public WindowAggregator {
 
   state::WindowByteStore store_;
   AggregateMaker* maker_;  // null if no record is deferred
+  bool merges_singly_;
+  std::size_t owed_merges_ = 0;
   HeldMemory memory_;
   HeldMemory key_memory_;
   KeyNumbers numbers_;

@@ -30,6 +30,11 @@ struct Row {
 };
 WEIR_JSON(Row, count, sum, max, first, last, median, rounded)
 
+struct Sample {
+  Text key;
+  Long number = 0;
+};
+
 struct HalfStored {
   Text stored;
   Text omitted;
@@ -135,7 +140,32 @@ Text expected_value(Function function, const Text& list) {
   return function == Function::kCount ? bytes_of(row.count) : bytes_of(row);
 }
 
+// Only columns of members are pre-aggregated unasked.
+Topology regrouped_totals(Long grace, bool has_late_topic) {
+  StreamBuilder builder;
+  auto windows =
+      builder.from(kIn)
+          .map_values([](const Text& value) { return Sample{key_of(value), number_of(value)}; })
+          .group_by(&Sample::key)
+          .windowed_by(TimeWindows::hopping(milliseconds(kSize), milliseconds(kAdvance),
+                                            Grace{milliseconds(grace)}))
+          .emit(Emit::kOnClose);
+  if (has_late_topic) {
+    windows = windows.late_to(Topic<Text, Sample>{"late"});
+  }
+  windows
+      .aggregate("s", Columns<Sample, Row>()
+                          .count(&Row::count)
+                          .sum(&Row::sum, &Sample::number)
+                          .max(&Row::max, &Sample::number))
+      .to("out");
+  return std::move(builder).build();
+}
+
 Topology topology_of(const Scenario& scenario, bool has_late_topic = false) {
+  if (scenario.regroups && scenario.function == Function::kTotals) {
+    return regrouped_totals(scenario.grace, has_late_topic);
+  }
   StreamBuilder builder;
   const auto in = builder.from(kIn);
   const Grace grace{milliseconds(scenario.grace)};
@@ -145,9 +175,6 @@ Topology topology_of(const Scenario& scenario, bool has_late_topic = false) {
                                       : TimeWindows::hopping(milliseconds(kSize),
                                                              milliseconds(kAdvance), grace))
                      .emit(Emit::kOnClose);
-  if (has_late_topic) {
-    windows = windows.late_to(Topic<Text, Text>{"late"});
-  }
   if (scenario.function == Function::kCount) {
     windows.count("s").to("out");
   } else if (scenario.function == Function::kList) {
@@ -412,6 +439,11 @@ TEST(PlannedPreAggregation, KeepsLateRecordsAndHeaders) {
     results.emplace_back(written.begin(), written.end());
   }
   EXPECT_EQ(results[0], results[1]);
+}
+
+TEST(PlannedPreAggregation, CallsNoFunctionForALateRecord) {
+  EXPECT_FALSE(
+      internal::hides_pre_aggregation(columns_of(Function::kTotals).list_for<Text>("s").summary));
 }
 
 TEST(PlannedPreAggregation, LeavesAnExistingApplicationAlone) {

@@ -50,6 +50,7 @@ class Columns {
   /// Adds the number of records that pass the filter.
   [[nodiscard]] Columns count(CountMember member, Filter filter = {}) const {
     Columns added = *this;
+    added.list_.summary.may_refuse_record |= filter != nullptr;
     added.list_.add_count({member, std::move(filter)});
     return added;
   }
@@ -330,6 +331,10 @@ class Columns {
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
     added.list_.add_member(member);
+    added.list_.summary.may_refuse_record |=
+        !std::is_member_object_pointer_v<F> ||
+        !std::is_same_v<internal::PlainOf<TypeOf<Member>>,
+                        internal::PlainOf<internal::Projected<F, V>>>;
     added.list_.folds.push_back(
         {[member, column, check, value_of = std::move(value_of)](const V& value, Row& row) mutable {
            internal::set_column(row.*member, internal::project(value_of, value), column);

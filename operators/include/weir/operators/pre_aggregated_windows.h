@@ -19,7 +19,7 @@ namespace weir {
 /// A WindowedStream whose records are combined by key and window before they are repartitioned.
 ///
 /// With commutative functions, the stores, the final results and the late records are the same. It
-/// repartitions single records for sliding windows and for functions that take null values. See
+/// has no effect on sliding windows or on functions that take null values. See
 /// `docs/reference/windows.md`. Errors and threading are as for Stream.
 template <class K, class V>
 class PreAggregatedWindows
@@ -69,11 +69,8 @@ class PreAggregatedWindows
   template <internal::Reducer<Value> F>
     requires std::same_as<internal::ReducedTo<F, Value>, Value>
   Results<Value> reduce(WindowStore<Key, Value> store, F function) const {
-    if (internal::ReducesNulls<F, V>) {
+    if (!combines() || internal::ReducesNulls<F, V>) {
       return uncombined().reduce(store, std::move(function));
-    }
-    if (!combines()) {
-      return uncombined().reduce_associatively(store, function);
     }
     return Partials<Value>(combined<Value>(internal::ReduceFold<Value, F>{function}), options_)
         .reduce_associatively(store, function);
@@ -88,7 +85,7 @@ class PreAggregatedWindows
              std::same_as<internal::ReducedTo<Merge, A>, A>
   Results<A> aggregate(WindowStore<Key, A> store, Init init, F function, Merge merge) const {
     if (!combines() || internal::AggregatesNulls<F, Key, V, A>) {
-      return uncombined().aggregate(store, std::move(init), std::move(function), std::move(merge));
+      return uncombined().aggregate(store, std::move(init), std::move(function));
     }
     const internal::AggregateFold<A, Init, F> fold{std::move(init), std::move(function)};
     return Partials<A>(combined<A>(fold), options_).reduce_associatively(store, merge);

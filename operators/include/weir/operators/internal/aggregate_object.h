@@ -67,6 +67,9 @@ void replace_aggregate(std::optional<A>& aggregate, std::optional<A>&& result) {
 }
 
 template <class A>
+concept HasJsonSerde = requires { Serde<A>::keeps_values(); };
+
+template <class A>
 class AggregateMakerOf : public AggregateMaker {
  public:
   std::unique_ptr<AggregateObject> make_aggregate() final {
@@ -77,70 +80,68 @@ class AggregateMakerOf : public AggregateMaker {
   explicit AggregateMakerOf(TaskContext& task) : decoding_task_(task) {
     constexpr bool kIsFlat = std::is_trivially_destructible_v<A>;
     traits = {.is_lossless = kIsLossless,
-              .is_cheap = kIsFlat && !requires {Serde<A>::keeps_values();
+              .is_cheap = kIsFlat && !HasJsonSerde<A>,
+              .can_grow = !kIsFlat,
+              .object_bytes = sizeof(Object)};
   }
-  , .can_grow = !kIsFlat, .object_bytes = sizeof(Object)
-};
-}  // namespace weir::internal
 
-// Both may point `states` to new bytes, which are valid until the next call.
-virtual void add_record(std::optional<A>& aggregate, ByteView& states) = 0;
-virtual void merge_later(ByteView /*key*/, std::optional<A>& /*aggregate*/, ByteView& /*states*/,
-                         const A& /*later*/, ByteView /*later_states*/) {}
-
-private:
-static constexpr bool kIsLossless = is_lossless<A>();
-
-class Object final : public AggregateObject {
- public:
-  explicit Object(AggregateMakerOf& maker) : maker_(maker) {}
-
-  void load(const EncodedAggregate& stored) override {
-    TaskContext& task = maker_.decoding_task_;
-    value_.reset();
-    set_states(stored.states);
-    if (!stored.value.is_null() && !decode_own<A>(stored.value, value_, task, "value in store")) {
-      throw_returned(task.status().error());
-    }
-  }
-  bool add() override {
-    ByteView states = states_;
-    maker_.add_record(value_, states);
-    set_states(states);
-    return value_.has_value();
-  }
-  void merge(ByteView key, const AggregateObject& later) override {
-    const auto& other = static_cast<const Object&>(later);
-    ByteView states = other.states_;
-    if (value_.has_value()) {
-      states = states_;
-      maker_.merge_later(key, value_, states, *other.value_, other.states_);
-    } else if constexpr (kIsLossless) {  // others are never merged, and may not be copyable
-      value_.emplace(*other.value_);
-    }
-    set_states(states);
-  }
-  EncodedAggregate encode() override {
-    std::string& out = maker_.encoded_;
-    out.clear();
-    return {append_bytes(value_, out) ? NullableBytes(ByteView(out)) : NullableBytes(), states_};
-  }
+  // Both may point `states` to new bytes, which are valid until the next call.
+  virtual void add_record(std::optional<A>& aggregate, ByteView& states) = 0;
+  virtual void merge_later(ByteView /*key*/, std::optional<A>& /*aggregate*/, ByteView& /*states*/,
+                           const A& /*later*/, ByteView /*later_states*/) {}
 
  private:
-  void set_states(ByteView states) {
-    if (!states.empty() || !states_.empty()) {
-      states_.assign(states);
+  static constexpr bool kIsLossless = is_lossless<A>();
+
+  class Object final : public AggregateObject {
+   public:
+    explicit Object(AggregateMakerOf& maker) : maker_(maker) {}
+
+    void load(const EncodedAggregate& stored) override {
+      TaskContext& task = maker_.decoding_task_;
+      value_.reset();
+      set_states(stored.states);
+      if (!stored.value.is_null() && !decode_own<A>(stored.value, value_, task, "value in store")) {
+        throw_returned(task.status().error());
+      }
     }
-  }
+    bool add() override {
+      ByteView states = states_;
+      maker_.add_record(value_, states);
+      set_states(states);
+      return value_.has_value();
+    }
+    void merge(ByteView key, const AggregateObject& later) override {
+      const auto& other = static_cast<const Object&>(later);
+      ByteView states = other.states_;
+      if (value_.has_value()) {
+        states = states_;
+        maker_.merge_later(key, value_, states, *other.value_, other.states_);
+      } else if constexpr (kIsLossless) {  // others are never merged, and may not be copyable
+        value_.emplace(*other.value_);
+      }
+      set_states(states);
+    }
+    EncodedAggregate encode() override {
+      std::string& out = maker_.encoded_;
+      out.clear();
+      return {append_bytes(value_, out) ? NullableBytes(ByteView(out)) : NullableBytes(), states_};
+    }
 
-  AggregateMakerOf& maker_;
-  std::optional<A> value_;
-  std::string states_;
+   private:
+    void set_states(ByteView states) {
+      if (!states.empty() || !states_.empty()) {
+        states_.assign(states);
+      }
+    }
+
+    AggregateMakerOf& maker_;
+    std::optional<A> value_;
+    std::string states_;
+  };
+
+  TaskContext& decoding_task_;
+  std::string encoded_;
 };
-
-TaskContext& decoding_task_;
-std::string encoded_;
-}
-;
 
 }  // namespace weir::internal

@@ -65,9 +65,10 @@ struct ColumnSummary {
   std::size_t distinct_counts = 0;
   bool repeats_member = false;
   bool depends_on_order = false;
-  bool is_associative = true;   // nothing is rounded, so records can be merged in groups
-  bool is_commutative = true;   // and the groups in any order
-  bool has_narrow_sum = false;  // of fewer than 64 bits
+  bool is_associative = true;      // nothing is rounded, so records can be merged in groups
+  bool is_commutative = true;      // and the groups in any order
+  bool has_narrow_sum = false;     // of fewer than 64 bits
+  bool may_refuse_record = false;  // by a function of the program, or by a conversion
   bool has_quantiles = false;
   bool compares_times = false;
   bool has_states = false;
