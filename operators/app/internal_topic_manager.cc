@@ -3,8 +3,8 @@
 #include "operators/app/input_families.h"
 #include "operators/app/input_uses.h"
 #include "operators/app/lanes_setup.h"
+#include "operators/app/pre_aggregation_choice.h"
 #include "operators/commit/internal_topic_settings.h"
-#include "operators/plan/pre_aggregation_choice.h"
 #include "operators/session/session_partition.h"
 #include "operators/task/order_plan.h"
 

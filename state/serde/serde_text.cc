@@ -13,6 +13,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <ctime>
 #include <optional>
@@ -131,12 +132,20 @@ Decoded format_time_point(const TypeLayout& type, ByteView bytes) {
   if (gmtime_r(&seconds, &time) == nullptr) {
     return format_number<std::int64_t>(bytes);
   }
-  std::string fraction =
-      fmt::format(".{:09}", (scaled % den + den) % den * (kNanosPerSecond / den));
-  fraction.erase(fraction.find_last_not_of(".0") + 1);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", std::int64_t{time.tm_year} + 1900,
-                     time.tm_mon + 1, time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec,
-                     fraction);
+  std::string text = fmt::format("{:04}", std::int64_t{time.tm_year} + 1900);
+  for (const auto& [mark, field] : {std::pair('-', time.tm_mon + 1),
+                                    {'-', time.tm_mday},
+                                    {'T', time.tm_hour},
+                                    {':', time.tm_min},
+                                    {':', time.tm_sec}}) {
+    text += {mark, static_cast<char>('0' + (field / 10)), static_cast<char>('0' + (field % 10))};
+  }
+  if (scaled % den != 0) {
+    text += fmt::format(".{:09}", (scaled % den + den) % den * (kNanosPerSecond / den));
+    text.erase(text.find_last_not_of('0') + 1);
+  }
+  text += 'Z';
+  return text;
 }
 
 // Nullopt for other types.
@@ -305,10 +314,29 @@ std::string render_json(const TypeLayout& type, ByteView bytes) {
   return json ? *json : fmt::format(R"({{"hex":"{}"}})", hex_text(bytes));
 }
 
+// The rows of a result have the same few layouts. The result is valid until the next call.
+const TypeLayout& parsed_layout(std::string_view layout) {
+  struct Parsed {
+    std::string text;
+    TypeLayout type;  // borrows from the text
+  };
+  thread_local std::array<Parsed, 4> recent;
+  thread_local std::size_t misses = 0;
+  if (const auto* const found = std::ranges::find(recent, layout, &Parsed::text);
+      found != recent.end()) {
+    return found->type;
+  }
+  Parsed& oldest = recent.at(misses++ % recent.size());
+  oldest = {std::string(layout), {}};
+  layout = oldest.text;
+  oldest.type = take_layout(layout);
+  return oldest.type;
+}
+
 }  // namespace
 
 std::string value_json(std::string_view layout, ByteView bytes) {
-  return layout == "string" ? json_bytes(bytes) : render_json(take_layout(layout), bytes);
+  return layout == "string" ? json_bytes(bytes) : render_json(parsed_layout(layout), bytes);
 }
 
 std::string key_excerpt(std::string_view layout, NullableBytes key) {
@@ -320,7 +348,7 @@ std::string key_excerpt(std::string_view layout, NullableBytes key) {
 }
 
 std::string value_text(std::string_view layout, ByteView bytes) {
-  const TypeLayout type = take_layout(layout);
+  const TypeLayout& type = parsed_layout(layout);
   const auto* avro = avro_format(type);
   Decoded text = avro != nullptr ? avro->to_text(bytes) : format_scalar(type, bytes);
   if (!text) {

@@ -27,12 +27,14 @@ std::string columns_of(const std::string& json) {
   if (json.starts_with('"') && json.ends_with('"') && json.find('\\') == std::string::npos) {
     return cli::escaped(std::string_view(json).substr(1, json.size() - 2));
   }
-  std::vector<std::string> columns;
-  std::ranges::transform(plain_strings(json), std::back_inserter(columns), cli::escaped);
+  std::string columns;
+  const auto add = [&columns](std::string_view text) { (columns += cli::escaped(text)) += '\t'; };
+  std::ranges::for_each(plain_strings(json), add);
   if (columns.empty()) {
-    std::ranges::transform(element_texts(json), std::back_inserter(columns), cli::escaped);
+    std::ranges::for_each(element_texts(json), add);
   }
-  return fmt::format("{}", fmt::join(columns, "\t"));
+  columns.resize(columns.size() - (columns.empty() ? 0 : 1));
+  return columns;
 }
 
 Status print_results(OrderedRun& run, const ResultForms& forms, cli::Format format) {

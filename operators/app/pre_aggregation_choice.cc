@@ -1,4 +1,4 @@
-#include "operators/plan/pre_aggregation_choice.h"
+#include "operators/app/pre_aggregation_choice.h"
 
 #include "operators/plan/record_path.h"
 #include "operators/task/order_plan.h"
