@@ -110,9 +110,10 @@ bool hand_over(Plan& plan, const RepartitionTopic& topic, bool is_sorted) {
   }
   PlanNode& sink = plan.nodes[ends.front()];
   PlanNode& source = plan.nodes[ends.back()];
+  const bool keeps_time =
+      is_sorted || (receives_all_times(plan, topic, sink) && !withholds_later(plan, ends.back()));
   if (!follows_input(plan, ends.front(), source) || source.factory->timestamp_extractor() ||
-      !(is_sorted ||
-        (receives_all_times(plan, topic, sink) && !withholds_later(plan, ends.back())))) {
+      !keeps_time) {
     return false;
   }
   make_operator(sink, topic.handover);

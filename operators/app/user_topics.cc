@@ -44,7 +44,7 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
         .context_serdes = node.context_serdes,
         .has_timed_tombstones = time.takes_null_value,
         .row_type = node.input.row_type,
-        .time_member = time.is_member ? time : TimestampExtractor(),
+        .row_time = time,
         .has_packed_rows = node.input.has_packed_rows};
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;

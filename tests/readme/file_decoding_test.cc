@@ -250,7 +250,7 @@ TEST_F(FileDecoding, EachKeyKeepsItsOrderOnAnyNumberOfThreads) {
       const auto results = weir::run_files(histories(-1), {{kOrders, path()}}, options).value();
       std::map<std::string, std::string> found;
       for (const auto& row : results.read_all(kHistories)) {
-        found[row.key.value_or("")] = row.value;
+        found[row.key.value_or("")] = row.value.value_or("");
       }
       EXPECT_EQ(found, expected) << threads;
       const auto failed = weir::run_files(histories(9'000), {{kOrders, path()}}, options);

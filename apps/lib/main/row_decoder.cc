@@ -114,9 +114,9 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
   void add_text(const InputLine& line) { bytes_ += line.value; }
 
   void add_row(InputLine& line) {
-    if (topic_.time_member) {
+    if (topic_.row_time.is_member) {
       try {
-        line.time = topic_.time_member.time_of(nullptr, row_.get(), no_context_);
+        line.time = topic_.row_time.time_of(nullptr, row_.get(), no_context_);
       } catch (...) {
         line.time_error = internal::current_function_error();
       }

@@ -135,7 +135,8 @@ Text expected_value(Function function, const Text& list) {
     row.first = records.front().first;
     row.last = records.back().first;
     std::ranges::sort(records);
-    row.median = static_cast<double>(records[(records.size() - 1) / 2].first);
+    const Long median = records[(records.size() - 1) / 2].first;
+    row.median = static_cast<double>(median);
   }
   return function == Function::kCount ? bytes_of(row.count) : bytes_of(row);
 }

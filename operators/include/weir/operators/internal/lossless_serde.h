@@ -33,7 +33,7 @@ constexpr bool is_lossless() {
   if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || std::same_as<T, std::string> ||
                 std::same_as<T, Bytes> || kIsDecimal<T> || kIsEpoch<T>) {
     return true;
-  } else if constexpr (kIsOptional<T>) {
+  } else if constexpr (kIsOptional<T>) {  // NOLINT(bugprone-branch-clone): the order matters
     return is_lossless<typename T::value_type>();
   } else if constexpr (requires { typename Serde<T>::MemberReferences; }) {
     return HasFunctionsOf<T, typename Serde<T>::InPlaceSerde> &&

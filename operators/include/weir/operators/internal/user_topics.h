@@ -25,7 +25,7 @@ struct UserTopic {
   bool has_timed_tombstones = false;   // the probe also takes a null value
   std::string time_user = {};          // an operator that needs the event times of an input, if any
   RowType row_type = {};               // of an input
-  TimestampExtractor time_member = {};  // takes such a row; empty if the time is no member
+  TimestampExtractor row_time = {};    // takes such a row
   bool has_packed_rows = false;
 };
 
