@@ -39,7 +39,10 @@ class Command:
     def __init__(self, program: str, words: list[str]) -> None:
         self.program, self.words = program, words
         text = subprocess.check_output([program, "help", *words], encoding="utf-8")
-        self.summary, rest = text.split("\nUsage: ", 1)
+        # Newer versions of CLI11 omit "Usage:", write headings in capitals and align the long options.
+        text = re.sub(r"(?m)^[A-Z]+:$", lambda heading: heading[0].capitalize(), text)
+        self.summary, rest = re.split(r"\nUsage: |\n\n\n", text, maxsplit=1)
+        self.summary = self.summary.replace("\n", " ")
         self.usage, *blocks = re.split(r"\n\n+", rest.strip())
         self.blocks = [block.splitlines() for block in blocks]
 
@@ -55,10 +58,11 @@ class Command:
         for heading, *lines in self.blocks:
             if heading in ("Example:", "Examples:"):
                 yield from [".PP", heading, ".RS", ".EX", *map(escaped, lines), ".EE", ".RE"]
-            elif heading in ("Positionals:", "Subcommands:") or (lines and lines[0].startswith("  -")):
+            elif heading in ("Positionals:", "Subcommands:") or (lines and re.match(r" +-", lines[0])):
                 for name, description in table_rows(lines):
-                    if not self.words or name != "-h,--help":
-                        yield from [".TP", rf"\fB{escaped(name.replace(',-', ', -'))}\fR", escaped(description)]
+                    names = re.sub(r", *-", ", -", name)
+                    if not self.words or names != "-h, --help":
+                        yield from [".TP", rf"\fB{escaped(names)}\fR", escaped(description)]
             else:
                 yield ".PP"
                 for line in [heading, *lines]:
