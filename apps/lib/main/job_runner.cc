@@ -14,12 +14,13 @@ namespace {
 
 using internal::JobRecord;
 
-bool is_export_alive(Backend& log, const std::string& group) {
+// Whether an export has just reported one of the states up to `last`.
+bool has_reported(Backend& log, const std::string& group, JobRecord::State last) {
   const auto offsets = log.admin().group_offsets(group);
   const auto record = offsets.ok() && !offsets->empty()
                           ? JobRecord::decode(offsets->front().second.metadata)
                           : std::nullopt;
-  return record && record->state <= JobRecord::State::kPaused &&
+  return record && record->state <= last &&
          system_clock().now() - record->time < 4 * JobRecord::kHeartbeatMs;
 }
 
@@ -134,11 +135,12 @@ Status JobRunner::export_in_turn(Backend& log, const Job& job) {
     }
     exporting::wait_unless_stopped(std::chrono::milliseconds(JobRecord::kHeartbeatMs),
                                    options.stop);
-    if (!is_export_alive(log, group) && !options.stop.stop_requested()) {
+    // The other instance may have stopped since it took over.
+    if (!has_reported(log, group, JobRecord::State::kStopped) && !options.stop.stop_requested()) {
       return done;  // the other export does not use this log
     }
     WEIR_WARN("another instance exports {}; this one waits until it has ended", options.topic);
-    while (!options.stop.stop_requested() && is_export_alive(log, group)) {
+    while (!options.stop.stop_requested() && has_reported(log, group, JobRecord::State::kPaused)) {
       exporting::wait_unless_stopped(std::chrono::seconds(1), options.stop);
     }
   }
