@@ -44,7 +44,15 @@ void WindowAggregator::fail(Error error, FailureKind kind) {
 
 bool WindowAggregator::init() {
   if (open_from_ == kNoTimestamp && !can_lag() && rows_.observed_time() >= 0) {
-    open_from_ = shape_.open_from(rows_.observed_time());  // a renamed store has no committed time
+    // The committed time is gone, as with a deleted input. The last windows have the latest record.
+    Timestamp latest = rows_.observed_time();
+    if (!shape_.is_processing_time) {
+      check(rows_.scan({.from = latest, .includes_expired = true}, [&](const state::TimedRow& row) {
+        latest = std::max(latest, row.timestamp);
+        return true;
+      }));
+    }
+    open_from_ = shape_.open_from(latest);
   }
   // The committed position outlives a discarded store, and may lie inside one of the new windows.
   if (open_from_ > 0 && shape_.is_aligned() && rows_.observed_time() < 0) {
