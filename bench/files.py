@@ -168,7 +168,10 @@ class Runs:
             path = self._input(prefix + name, job.share * share)
             command += ["--read", f"{path.stem}={path}" if len(job.files) > 1 else str(path)]
         usage = self._measure(command)
-        check(" ".join(command), self._output.read_text().splitlines(), expected)
+        found = self._output.read_text().splitlines()
+        if self.programs != self._options.bin_dir:  # version 0.5 orders windows by the text of their start
+            found, expected = sorted(found), sorted(expected)
+        check(" ".join(command), found, expected)
         return usage
 
     def durable_words(self) -> Usage:
