@@ -122,7 +122,7 @@ class FileDecoding : public testing::Test {
   }
   std::string any_csv() {
     return fmt::format("{},{},3{}{}",
-                       one_of({"a", "\"b\nc\"", " d ", "\"e\"\"\"", "=\"007\"", "Total", "\"f"}),
+                       one_of({"a", "\"b\nc\"", " d ", R"("e""")", "=\"007\"", "Total", "\"f"}),
                        any_time(), one_of({"," + any_price(), ""}), one_of({"\n", "\r\n", "\r"}));
   }
 
