@@ -196,6 +196,18 @@ class Revenue(ImportCase):
         self.wait_while_running(second, lambda: "consistent again" in second.errors())
         self.stop(second)
 
+    def test_an_instance_takes_its_export_back(self):
+        self.record_states("--partitions", "2")
+        first = self.start(*self.command("revenue"))
+        with self.writers(random.Random(support.SEED)):
+            self.await_states(first, 1)
+            second = self.start(*self.command("revenue", "--state-dir", f"{self.folder}/second"))
+            self.wait_while_running(first, lambda: "another instance exports" in first.errors())
+        self.stop(second)
+        self.sql("INSERT INTO customers VALUES (999, 'Fiji'); INSERT INTO orders VALUES (99999, 999, 1)")
+        self.wait_while_running(first, self.is_current)
+        self.stop(first)
+
     def test_the_derived_table_equals_the_query(self):
         rng = random.Random(support.SEED)
         self.sql("INSERT INTO orders SELECT i, i % 40, i FROM generate_series(10, 3000) i")

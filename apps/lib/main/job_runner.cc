@@ -14,14 +14,37 @@ namespace {
 
 using internal::JobRecord;
 
-// Whether an export has just reported one of the states up to `last`.
-bool has_reported(Backend& log, const std::string& group, JobRecord::State last) {
+constexpr std::int64_t kSilenceMsMax = 4 * JobRecord::kHeartbeatMs;
+
+std::optional<JobRecord> recent_report(Backend& log, const std::string& group) {
   const auto offsets = log.admin().group_offsets(group);
   const auto record = offsets.ok() && !offsets->empty()
                           ? JobRecord::decode(offsets->front().second.metadata)
                           : std::nullopt;
-  return record && record->state <= last &&
-         system_clock().now() - record->time < 4 * JobRecord::kHeartbeatMs;
+  return record && system_clock().now() - record->time < kSilenceMsMax ? record : std::nullopt;
+}
+
+// Waits until the export that has taken over has ended. Returns false if it never reports, so that
+// it does not use this log. The first report may be the superseded export's own.
+bool await_successor(Backend& log, const std::string& group, const ExportOptions& options) {
+  const Timestamp first = recent_report(log, group).value_or(JobRecord()).time;
+  const MonotonicTime deadline =
+      system_clock().monotonic() + std::chrono::milliseconds(kSilenceMsMax);
+  bool has_reported = false;
+  while (!options.stop.stop_requested()) {
+    exporting::wait_unless_stopped(std::chrono::seconds(1), options.stop);
+    const std::optional<JobRecord> report = recent_report(log, group);
+    if (report ? report->state > JobRecord::State::kPaused : has_reported) {
+      break;
+    }
+    if (report && report->time != first && !std::exchange(has_reported, true)) {
+      WEIR_WARN("another instance exports {}; this one waits until it has ended", options.topic);
+    }
+    if (!has_reported && system_clock().monotonic() > deadline) {
+      return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -130,18 +153,8 @@ Status JobRunner::export_in_turn(Backend& log, const Job& job) {
             .status();
     const bool is_superseded = !done.ok() && (done.error().code() == Errc::kFenced ||
                                               done.error().code() == Errc::kLocked);
-    if (!is_superseded || !follows_) {
+    if (!is_superseded || !follows_ || !await_successor(log, group, options)) {
       return done;
-    }
-    exporting::wait_unless_stopped(std::chrono::milliseconds(JobRecord::kHeartbeatMs),
-                                   options.stop);
-    // The other instance may have stopped since it took over.
-    if (!has_reported(log, group, JobRecord::State::kStopped) && !options.stop.stop_requested()) {
-      return done;  // the other export does not use this log
-    }
-    WEIR_WARN("another instance exports {}; this one waits until it has ended", options.topic);
-    while (!options.stop.stop_requested() && has_reported(log, group, JobRecord::State::kPaused)) {
-      exporting::wait_unless_stopped(std::chrono::seconds(1), options.stop);
     }
   }
 }

@@ -180,6 +180,9 @@ class PostgresDestination final : public ExportDestination {
   }
 
   Error fail(const Error& error) {
+    if (error.code() == Errc::kFenced) {
+      committed_ = {};  // that ends the export, and the next one takes the table over
+    }
     disconnect();
     return not_of_a_record(error);
   }
