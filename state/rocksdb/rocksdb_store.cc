@@ -249,7 +249,11 @@ Status RocksDbStore::ingest_files(DatabaseCore& core, const std::function<bool(S
     rocksdb::IngestExternalFileOptions options;
     options.move_files = true;  // FileSystemAdapter::LinkFile() renames
     options.write_global_seqno = false;
-    built = to_status(core.db().IngestExternalFile(core.family(name_)->get(), paths, options),
+    const std::shared_ptr<FamilyHandle> family = core.family(name_);
+    // RocksDB keeps the inputs of a compaction that ends during an ingestion until the next one,
+    // unless an outdated iterator is closed.
+    const std::unique_ptr<rocksdb::Iterator> purge(core.db().NewIterator({}, family->get()));
+    built = to_status(core.db().IngestExternalFile(family->get(), paths, options),
                       doing("ingest into"));
   }
   if (!built.ok()) {
