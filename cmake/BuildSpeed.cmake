@@ -75,7 +75,7 @@ set(weir_unused_by_demo
   "^operators/app/(handovers|packed_inputs|renamed_topics|replay_plan|service_plan|user_topics)")
 set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)" "/grace_buffer"
-  "/window_(plan|shape)" "/suppress_plan" "/(calendar|time_zone|yearly_rule|zone_names)"
+  "/window_(plan|shape)" "/row_states" "/suppress_plan" "/(calendar|time_zone|yearly_rule|zone_names)"
   "^runtime/lane/(commit_metadata|lane_map|retry_policy|session_claim|session_settings)")
 
 # weir_is_unused_by_demo(VARIABLE SOURCE): SOURCE is relative to the project's root.
