@@ -261,8 +261,11 @@ Result<BatchCleaner::Outcome> BatchCleaner::clean(const BatchHeader& header, Byt
     return without_records(header, batch, verdict.is_last_of_producer, keeps_end);
   }
   counts_.records_kept += kept.records.size();
+  // A tombstone beyond the map has not replaced its value yet. If both went in one pass, a reader
+  // that has just seen the value would miss the deletion.
+  const bool is_mapped = kept.records.back().offset < rules_.map_end;
   const bool sets_horizon =
-      (kept.has_tombstone || verdict.is_done_marker) && !header.has_delete_horizon();
+      ((kept.has_tombstone && is_mapped) || verdict.is_done_marker) && !header.has_delete_horizon();
   if (kept.has_all && !sets_horizon) {
     counts_.bytes_written += batch.size();
     return Outcome{true, SharedBytes()};

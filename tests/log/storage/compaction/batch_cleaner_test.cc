@@ -127,6 +127,14 @@ TEST_F(BatchCleanerTest, KeepsTheEndOfTheOffsetsWithoutAProducer) {
   EXPECT_FALSE(clean(*left, false));
 }
 
+TEST_F(BatchCleanerTest, DatesATombstoneOnlyOnceItHasReplacedItsValue) {
+  const MadeBatch batch = stored(batch_of({{"a", "1"}, {"b", std::nullopt}}), 10);
+  for (const std::int64_t map_end : {10, 11, 12}) {
+    start(Offset(map_end));
+    EXPECT_EQ(clean(batch).value_or(batch).header.has_delete_horizon(), map_end == 12);
+  }
+}
+
 TEST_F(BatchCleanerTest, KeepsATombstoneUntilTheHorizonOfItsBatch) {
   const MadeBatch batch = stored(
       batch_of({{"a", std::nullopt, kStart}, {"b", "1", kStart + 1}, {"c", "1", kStart + 2}}), 10);
