@@ -454,8 +454,8 @@ void AppCore::handle_rebalance_failure(Error error) {
                   code == Errc::kInvalidArgument || code == Errc::kUnsupported;
   {
     const MutexLock lock(mutex_);
-    const Duration failing = supervisor_.assignment_failed(now());
-    is_final = is_final || failing >= std::chrono::milliseconds(options_.task_timeout_ms);
+    const std::chrono::milliseconds timeout(options_.task_timeout_ms);
+    is_final = supervisor_.assignment_failed(now(), timeout) || is_final;
   }
   if (is_final) {
     fail(std::move(error));

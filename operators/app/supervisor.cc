@@ -116,14 +116,12 @@ void Supervisor::assign(std::vector<std::vector<TaskSpec>> tasks, Inputs inputs)
   }
   inputs_ = std::move(inputs);
   assigned_ = wanted_;
-  failing_since_.reset();
+  failures_.end();
 }
 
-Duration Supervisor::assignment_failed(MonotonicTime now) {
-  const MonotonicTime since = failing_since_.value_or(now);
-  failing_since_ = since;
+bool Supervisor::assignment_failed(MonotonicTime now, Duration timeout) {
   next_assignment_ = now + kTopicCheckInterval;
-  return now - since;
+  return failures_.add(now, timeout);
 }
 
 bool Supervisor::request_rebalance() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/app/failure_streak.h"
 #include "operators/instances/task_spec.h"
 
 #include <weir/operators/app.h>
@@ -56,8 +57,8 @@ class Supervisor {
   void end_duty();
   // `tasks`: by slot. Requires: all slots have released the previous generation.
   void assign(std::vector<std::vector<TaskSpec>> tasks, Inputs inputs);
-  // Returns for how long assignments have been failing.
-  Duration assignment_failed(MonotonicTime now);
+  // Returns whether the retries have used up `timeout`.
+  bool assignment_failed(MonotonicTime now, Duration timeout);
   // These return whether they changed anything.
   bool request_rebalance();
   bool topic_gone(const std::string& topic);
@@ -123,7 +124,7 @@ class Supervisor {
   bool is_on_duty_ = false;
   MonotonicTime next_check_{};
   MonotonicTime next_assignment_{};
-  std::optional<MonotonicTime> failing_since_;
+  FailureStreak failures_;
 };
 
 }  // namespace weir::internal
