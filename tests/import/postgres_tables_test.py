@@ -30,6 +30,17 @@ class Keys(ImportCase):
         self.sql("UPDATE docs SET n = 1")
         self.assertEqual(self.assert_imports(table="docs"), "")
 
+    def test_no_full_identity_is_advised_that_would_fail_updates(self):
+        if self.version() < 15:
+            self.skipTest("column lists need PostgreSQL 15")
+        self.add_table("docs", "id int PRIMARY KEY, n int, body text", "DEFAULT")
+        self.sql(f"CREATE PUBLICATION other FOR TABLE docs (id, n); INSERT INTO docs SELECT 1, 1, {LARGE}")
+        self.run_import()
+        self.sql("UPDATE docs SET n = 0")
+        errors = self.assert_imports(table="docs")
+        self.assertIn("omit its large values", errors)
+        self.assertNotIn("IDENTITY FULL", errors)
+
     def test_too_many_incomplete_events_copy_the_table(self):
         self.add_table("docs", "id text PRIMARY KEY, n int, body text", "DEFAULT")
         self.sql(f"INSERT INTO docs SELECT lpad(g::text, 1000), g, {LARGE} FROM generate_series(1, 200) g")
@@ -190,6 +201,15 @@ class Secrets(ImportCase):
         self.assertEqual(self.sql("SELECT count(*) FROM pg_policy"), "1")
         self.assert_shows("id, n", "", "UPDATE t SET n = 0; ALTER TABLE t RENAME secret TO s", condition="id > 1")
         self.assertEqual(len(self.events()), 8)
+
+    def test_no_advice_drops_the_column_list_of_a_partition(self):
+        if self.version() < 15:
+            self.skipTest("column lists need PostgreSQL 15")
+        self.sql("CREATE TABLE p (id int PRIMARY KEY, secret int) PARTITION BY RANGE (id);"
+                 "CREATE TABLE p1 PARTITION OF p DEFAULT; DROP PUBLICATION weir;"
+                 "CREATE PUBLICATION weir FOR TABLE p, p1 (id)")
+        self.assertIn("give each partitioned table the column list", self.run_import(code=2))
+        self.assertNotIn("SET (publish_via_partition_root)", self.stderr)
 
     def test_a_granted_column_takes_the_name_of_a_hidden_one(self):
         self.sql("GRANT SELECT (id, n) ON t TO reader")
