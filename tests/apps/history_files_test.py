@@ -97,6 +97,15 @@ class Order(JobCase):
         text = "till,shop,amount,at\n" + "".join(f"t{i},a,{i * i},{EIGHT}\n" for i in range(20))
         self.assertEqual(self.values("changes", text, "--key", "till"), [str(2 * i + 1) for i in range(19)])
 
+    def test_sorted_runs_are_merged_with_equal_times_in_their_order(self):
+        rng = random.Random(SEED)
+        for runs in (2, 64, 65):
+            times = [time for _ in range(runs) for time in sorted(rng.choices(range(2000), k=10_000 // runs))]
+            text = HEADER + "".join(f"a,{i},{EIGHT + time}\n" for i, time in enumerate(times))
+            order = sorted(range(len(times)), key=times.__getitem__)
+            self.assertEqual(self.values("changes", text),
+                             [str(order[i + 1] - row) for i, row in enumerate(order[:-1])])
+
     def test_a_small_budget_sorts_in_several_passes(self):
         order = list(range(30_000))
         random.Random(SEED).shuffle(order)

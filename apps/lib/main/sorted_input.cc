@@ -6,6 +6,7 @@
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
+#include "apps/lib/main/spool_merge.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -27,7 +28,8 @@ SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
       threads_(static_cast<std::size_t>(std::max<std::int64_t>(options.num_stream_threads, 1))),
       notices_(notices),
       partitioning_(std::move(partitioning)),
-      records_(static_cast<std::size_t>(partitioning_.partitions), Spool()) {}
+      records_(static_cast<std::size_t>(partitioning_.partitions), Spool()),
+      breaks_(records_.size()) {}
 
 Status SortedInput::read(const std::vector<InputSource>& sources) {
   for (const auto& [file, key_member] : sources) {
@@ -151,7 +153,9 @@ Status SortedInput::add(const Target& target, RowDecoder& decoder, InputLine& li
   target.totals.bytes += line.value.size();
   target.totals.has_keys = target.totals.has_keys || !line.key.is_null();
   const ExactTime time = target.keeps_order ? ExactTime() : previous_time_;
-  is_sorted_ = is_sorted_ && time >= std::exchange(latest_time_, time);
+  if (!breaks_.empty() && time < std::exchange(latest_time_, time)) {
+    note_break();
+  }
   return records_[line.partition].append({line.key, line.value, timestamp, {}}, time);
 }
 
@@ -208,6 +212,15 @@ Status SortedInput::check_times(const std::string& topic, const FileFormat& form
   return {};
 }
 
+void SortedInput::note_break() {
+  for (std::size_t i = 0; i < records_.size(); ++i) {
+    breaks_[i].push_back(records_[i].end());
+  }
+  if (breaks_.front().size() >= spool_runs_max()) {
+    breaks_.clear();
+  }
+}
+
 void SortedInput::note_origin(std::uint64_t line) {
   const Origin origin{files_.size() - 1, line};
   if (!origins_.empty()) {
@@ -233,30 +246,25 @@ std::string SortedInput::origin_of(std::int64_t number) const {
 }
 
 std::vector<Spool> SortedInput::take_unchanged() {
-  return is_sorted_ && totals_.size() == 1 ? std::exchange(records_, {}) : std::vector<Spool>();
+  const bool is_sorted = !breaks_.empty() && breaks_.front().empty();
+  return is_sorted && totals_.size() == 1 ? std::exchange(records_, {}) : std::vector<Spool>();
 }
 
-Status SortedInput::drain_as_written(PartitionId partition, const Visitor& visit) {
+Status SortedInput::drain_runs(PartitionId partition, std::span<const Offset> breaks,
+                               const Visitor& visit) {
   Spool records = std::exchange(records_[static_cast<std::size_t>(partition.value())], Spool());
-  for (Offset offset(0); offset < records.end(); records.drop_before(offset)) {
-    RecordBlock block;
-    std::vector<ExactTime> times;
-    WEIR_TRY(records.read(offset, block, &times).status());
-    for (std::size_t i = 0; i < times.size(); ++i) {
-      const RecordView& record = block.records[i];
-      const std::string& topic = *std::prev(topics_at_.upper_bound(record.offset))->second;
-      WEIR_TRY(
-          visit({topic, record.key, record.value.view(), record.timestamp, times[i], partition}));
-    }
-    offset = block.next_offset;
-  }
-  return {};
+  return merge_spool_runs(
+      std::move(records), breaks, [&](const RecordView& record, ExactTime time) {
+        const std::string& topic = *std::prev(topics_at_.upper_bound(record.offset))->second;
+        return visit({topic, record.key, record.value.view(), record.timestamp, time, partition});
+      });
 }
 
 Status SortedInput::drain(const Visitor& visit) {
-  for (std::int32_t i = 0; i < std::ssize(records_); ++i) {
-    WEIR_TRY(is_sorted_ ? drain_as_written(PartitionId(i), visit)
-                        : drain_sorted(PartitionId(i), visit));
+  for (std::size_t i = 0; i < records_.size(); ++i) {
+    const PartitionId partition(static_cast<std::int32_t>(i));
+    WEIR_TRY(breaks_.empty() ? drain_sorted(partition, visit)
+                             : drain_runs(partition, breaks_[i], visit));
   }
   return {};
 }
@@ -265,7 +273,7 @@ Status SortedInput::drain_sorted(PartitionId partition, const Visitor& visit) {
   cli::SortedRows rows;
   std::string row;
   std::uint64_t offset = 0;
-  WEIR_TRY(drain_as_written(partition, [&](const Record& record) {
+  WEIR_TRY(drain_runs(partition, {}, [&](const Record& record) {
     // The row begins with its rank: the time and the offset.
     row.clear();
     append_signed_rank(row, record.event_time.timestamp);

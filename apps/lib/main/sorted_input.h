@@ -90,8 +90,9 @@ class SortedInput {
   Status add(const Target& target, RowDecoder& decoder, InputLine& line);
   Status skip(const Error& problem, std::uint64_t line);
   Status follow_time(const Target& target, const InputLine& line);
-  Status drain_as_written(PartitionId partition, const Visitor& visit);
+  Status drain_runs(PartitionId partition, std::span<const Offset> breaks, const Visitor& visit);
   Status drain_sorted(PartitionId partition, const Visitor& visit);
+  void note_break();
   void note_origin(std::uint64_t line);
   Status check_readable(const std::string& topic) const;
   Status check_times(const std::string& topic, const FileFormat& format) const;
@@ -113,7 +114,8 @@ class SortedInput {
   std::uint64_t skipped_ = 0;
   internal::ExactTime previous_time_;  // in this file
   internal::ExactTime latest_time_;    // by which records are sorted
-  bool is_sorted_ = true;
+  // By partition, where that time has fallen. Empty if that happened too often for a merge.
+  std::vector<std::vector<Offset>> breaks_;
 };
 
 }  // namespace weir::main_program
