@@ -6,6 +6,7 @@
 #include <array>
 #include <climits>
 #include <clocale>
+#include <cstring>
 #include <cwchar>
 #include <cwctype>
 
@@ -138,6 +139,27 @@ inline AsciiPass mask_ascii(std::string& text) {
   return {count, bits < 0x80U};
 }
 
+[[gnu::flatten]] std::vector<std::string> words_of_mask(const std::string& mask,
+                                                        std::size_t count) {
+  constexpr std::size_t kShortWordMax = 15;  // it fits into a std::string itself
+  std::vector<std::string> result;
+  result.reserve(count);
+  for (const char* at = mask.c_str(); count > 0; --count) {
+    while (*at == 0) {
+      ++at;
+    }
+    const std::size_t size = std::strlen(at);
+    // A copy of a fixed size has no branch on the word's length, which no processor can guess.
+    if (size <= kShortWordMax && at + kShortWordMax <= mask.data() + mask.size()) {
+      result.emplace_back(at, kShortWordMax).erase(size);
+    } else {
+      result.emplace_back(at, size);
+    }
+    at += size + 1;
+  }
+  return result;
+}
+
 }  // namespace
 
 std::string internal::word_mask(std::string_view line) {
@@ -155,23 +177,15 @@ std::vector<std::string> internal::words_in_ascii_lower_case(std::string_view li
     mask_unicode(lowered);
     count = mask_ascii(lowered).words;
   }
-  std::vector<std::string> result;
-  result.reserve(count);
-  for (const char* at = lowered.c_str(); count > 0; --count) {
-    while (*at == 0) {
-      ++at;
-    }
-    at += result.emplace_back(at).size() + 1;  // up to the next 0
-  }
-  return result;
+  return words_of_mask(lowered, count);
 }
 
 std::vector<std::string> unicode_words(std::string_view line) {
-  const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80U; };
-  if (std::ranges::all_of(line, is_ascii) || unicode_locale() == nullptr) {
-    return internal::words_in_ascii_lower_case(line);
-  }
-  return internal::words_in_ascii_lower_case(fold_unicode(line));
+  std::string mask(line);
+  const auto [count, is_ascii] = mask_ascii(mask);
+  return is_ascii || unicode_locale() == nullptr
+             ? words_of_mask(mask, count)
+             : internal::words_in_ascii_lower_case(fold_unicode(line));
 }
 
 }  // namespace weir

@@ -243,7 +243,7 @@ weir::Topology histories(int refused_lots) {
 TEST_F(FileDecoding, EachKeyKeepsItsOrderOnAnyNumberOfThreads) {
   ASSERT_TRUE(weir::internal::with_keyed_input(histories(-1), "orders").has_value());
   for (const std::size_t disorder : {1U, 100U}) {
-    const std::map<std::string, std::string> expected = write_orders(12'000, disorder);
+    const std::map<std::string, std::string> expected = write_orders(24'000, disorder);
     for (const std::int64_t threads : {1, 2, 5}) {
       weir::AppOptions options;
       options.num_stream_threads = threads;

@@ -36,8 +36,9 @@ class BatchDecoder {
 
 struct Decoding {
   std::function<std::unique_ptr<BatchDecoder>()> make_decoder;
-  std::size_t decoders_max = 1;           // with 1, everything runs on the calling thread
-  std::size_t batch_bytes = 256U << 10U;  // or less, for the budget's share for fetches
+  std::size_t decoders_max = 1;  // with 1, everything runs on the calling thread
+  // Or less, for the budget's share for fetches. Smaller batches change cores more often.
+  std::size_t batch_bytes = 1U << 20U;
 };
 
 // Turns rows into serialized values. Threading: one call at a time.
