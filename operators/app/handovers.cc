@@ -162,6 +162,13 @@ std::optional<Topology> with_handovers(const Topology& topology, const std::stri
   return Topology(std::move(plan));
 }
 
+bool repartitions_only_to_count(const Topology& topology) {
+  const Plan& plan = topology.plan();
+  return std::ranges::all_of(plan.nodes, [&](const PlanNode& node) {
+    return node.kind != NodeKind::kSource || !node.is_internal || feeds_plain_count(plan, node);
+  });
+}
+
 std::optional<KeyedInput> with_keyed_input(const Topology& topology, const std::string& input) {
   const Plan& given = topology.plan();
   if (!allows_handovers(given, input) ||

@@ -12,13 +12,6 @@
 namespace weir::internal {
 namespace {
 
-// A skipped record can advance the time of its own task, but not that of a topic's reader.
-bool may_skip_records(const AppOptions& options) {
-  return options.deserialization_exception_handler != "fail" ||
-         options.processing_exception_handler != "fail" ||
-         options.production_exception_handler != "fail";
-}
-
 // The one topic that `direct` lacks, if a service can do without it. A redrive would repeat another
 // branch of the input, a queued count has no headers, and a generated name cannot be added later.
 std::optional<std::string> spared_topic(const Plan& given, const Plan& direct) {
@@ -73,6 +66,12 @@ Result<bool> takes_handover(const std::string& input_name, const std::string& sp
 }
 
 }  // namespace
+
+bool may_skip_records(const AppOptions& options) {
+  return options.deserialization_exception_handler != "fail" ||
+         options.processing_exception_handler != "fail" ||
+         options.production_exception_handler != "fail";
+}
 
 Result<Topology> plan_for_service(const Topology& topology, const AppOptions& options, Backend& log,
                                   NewApplications new_ones) {

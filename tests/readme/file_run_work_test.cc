@@ -133,6 +133,25 @@ TEST_F(FileRunWork, GivesATimeFunctionEveryLineInOrder) {
   EXPECT_FALSE(has_missed_a_line);
 }
 
+TEST_F(FileRunWork, CountsAComputedKeyOnTheThreadThatComputesIt) {
+  write_steps(1000, 100);
+  static thread_local int computed = 0;
+  weir::StreamBuilder builder;
+  builder.from(kSteps, &Step::at)
+      .group_by([](const Step& step) {
+        ++computed;
+        return step.walker;
+      })
+      .count({"steps"})
+      .to_stream()
+      .peek([](std::int64_t /*count*/) { EXPECT_GT(computed, 0); })
+      .to(kTotals);
+  weir::AppOptions options;
+  options.num_stream_threads = 4;
+  const auto rows = run(std::move(builder).build(), options).value().read_all(kTotals);
+  EXPECT_EQ(std::ranges::count_if(rows, [](const auto& row) { return row.value == 10; }), 100);
+}
+
 // The topic of a count has no values, and JSON has only UTF-8.
 TEST_F(FileRunWork, CountsValuesThatCannotBeWritten) {
   write_steps(1000, 2);

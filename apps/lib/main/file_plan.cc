@@ -11,13 +11,10 @@ namespace {
 
 // The time of each task ends at its own last record, which shows in a run that is cut short, and in a
 // record that gets that time for its own.
-void divide_by_key(FilePlan& plan, const std::vector<InputSource>& sources,
-                   const Selection& selection) {
-  const std::string& input = sources.front().file.topic;
-  const auto has_keys = [](const InputSource& source) { return source.file.key_of != nullptr; };
+void divide_by_key(FilePlan& plan, const std::string& input, const Selection& selection) {
   std::optional<internal::KeyedInput> keyed =
       internal::with_keyed_input(plan.trial.topology, input);
-  if (!keyed.has_value() || std::ranges::any_of(sources, has_keys) || !selection.store.empty() ||
+  if (!keyed.has_value() || !selection.store.empty() ||
       error_policies_of(plan.trial.options).invalid_timestamp ==
           InvalidTimestamp::kUsePartitionTime ||
       needs_time_cut(plan.trial, selection) ||
@@ -38,9 +35,18 @@ void avoid_repartitions(FilePlan& plan, const std::vector<InputSource>& sources,
     return;
   }
   if (plan.trial.options.num_stream_threads > 1) {
-    divide_by_key(plan, sources, selection);
-  } else if (std::optional<Topology> direct =
-                 internal::with_handovers(plan.trial.topology, sources.front().file.topic, true)) {
+    if (std::ranges::any_of(
+            sources, [](const InputSource& source) { return source.file.key_of != nullptr; })) {
+      return;
+    }
+    divide_by_key(plan, sources.front().file.topic, selection);
+    if (plan.partitioning.has_value() ||
+        !internal::repartitions_only_to_count(plan.trial.topology)) {
+      return;
+    }
+  }
+  if (std::optional<Topology> direct =
+          internal::with_handovers(plan.trial.topology, sources.front().file.topic, true)) {
     plan.trial.topology = *std::move(direct);
     plan.partitioning.emplace();
   }
@@ -50,7 +56,7 @@ void avoid_repartitions(FilePlan& plan, const std::vector<InputSource>& sources,
 void pack_rows(Trial& trial, const std::vector<InputSource>& sources) {
   for (const std::string& input : std::views::keys(trial.topics.inputs)) {
     if (std::ranges::none_of(sources, [&](const InputSource& source) {
-          return source.file.topic == input && source.file.key_of && source.key_member.empty();
+          return source.file.topic == input && source.has_own_key();
         })) {
       trial.topology = internal::with_packed_rows(trial.topology, input);
     }

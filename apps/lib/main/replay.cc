@@ -7,6 +7,7 @@
 #include <weir/log/internal/topic_overlay.h>
 #include <weir/main/replay.h>
 #include <weir/operators/internal/lanes_settings.h>
+#include <weir/operators/internal/service_plan.h>
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
@@ -77,11 +78,10 @@ Status Replay::open(Backend& stored, const cli::Notices& notices) {
 Trial Replay::direct_trial() const {
   Trial direct = trial_;
   const AppOptions& options = direct.options;
-  const bool skips_records = options.deserialization_exception_handler != "fail" ||
-                             options.processing_exception_handler != "fail" ||
-                             options.production_exception_handler != "fail";
-  if (history_->stored_offsets().size() == 1 && options.num_stream_threads == 1 &&
-      options.dead_letter_topic.empty() && !skips_records) {
+  const bool needs_one_task =
+      options.num_stream_threads == 1 || internal::repartitions_only_to_count(direct.topology);
+  if (history_->stored_offsets().size() == 1 && needs_one_task &&
+      options.dead_letter_topic.empty() && !internal::may_skip_records(options)) {
     const std::string& input = history_->stored_offsets().begin()->first.topic;
     direct.topology =
         internal::with_handovers(trial_.topology, input, false).value_or(trial_.topology);

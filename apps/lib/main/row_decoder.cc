@@ -152,7 +152,7 @@ RowDecoder::RowDecoder(const Options& options)
     : options_(options),
       partition_{options.source.file.topic, PartitionId(0)},
       is_described_(options.topic.has_packed_rows || is_described(options.topic.value_layout)),
-      has_own_key_(options.source.file.key_of && options.source.key_member.empty()),
+      has_own_key_(options.source.has_own_key()),
       probe_(needs_probe(options.topic) ? options.topic.probe : nullptr),
       probes_in_turn_(options.topic.has_own_time_function || has_own_key_ ||
                       (!is_described_ && options.threads == 1)) {}

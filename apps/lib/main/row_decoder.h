@@ -17,6 +17,8 @@ namespace weir::main_program {
 struct InputSource {
   FileInput file;
   std::string key_member = {};  // what `file.key_of` reads, if that is known
+
+  bool has_own_key() const { return file.key_of && key_member.empty(); }
 };
 
 // A line of a file on its way to becoming a record.

@@ -4,6 +4,10 @@
 
 namespace weir::internal {
 
+// Whether an error policy skips records. One that is skipped can advance the time of its own task,
+// but not that of a topic's reader.
+bool may_skip_records(const AppOptions& options);
+
 enum class NewApplications : bool { kKeepTopics, kHandOver };
 
 // The topology with handovers, if the application has a single input task and has never stored those

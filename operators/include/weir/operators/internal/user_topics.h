@@ -62,6 +62,10 @@ std::map<std::string, std::int32_t> copartitioned_inputs(const Topology& topolog
 std::optional<Topology> with_handovers(const Topology& topology, const std::string& input,
                                        bool is_sorted);
 
+// Whether each repartition leads only to a count without windows. Counting a key costs less than
+// sending it to another thread.
+bool repartitions_only_to_count(const Topology& topology);
+
 // A topology for an input that is sorted by time, and partitioned by the key of `key_of`.
 struct KeyedInput {
   Topology topology;
