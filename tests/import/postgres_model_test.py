@@ -181,6 +181,7 @@ class Revenue(ImportCase):
         self.record_states("--partitions", "2")
         first = self.start(*self.command("revenue"))
         with self.writers(random.Random(support.SEED)):
+            self.await_states(first, 1)
             second = self.start(*self.command("revenue", "--state-dir", f"{self.folder}/second"))
             self.wait_while_running(second, lambda: all("several instances" in one.errors() for one in (first, second)))
         self.wait_while_running(second, self.is_current)

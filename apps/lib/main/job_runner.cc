@@ -8,41 +8,40 @@
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::main_program {
 namespace {
 
 using internal::JobRecord;
 
-constexpr std::int64_t kSilenceMsMax = 4 * JobRecord::kHeartbeatMs;
-
-std::optional<JobRecord> recent_report(Backend& log, const std::string& group) {
-  const auto offsets = log.admin().group_offsets(group);
-  const auto record = offsets.ok() && !offsets->empty()
-                          ? JobRecord::decode(offsets->front().second.metadata)
-                          : std::nullopt;
-  return record && system_clock().now() - record->time < kSilenceMsMax ? record : std::nullopt;
-}
-
-// Waits until the export that has taken over has ended. Returns false if it never reports, so that
-// it does not use this log. The first report may be the superseded export's own.
-bool await_successor(Backend& log, const std::string& group, const ExportOptions& options) {
-  const Timestamp first = recent_report(log, group).value_or(JobRecord()).time;
-  const MonotonicTime deadline =
-      system_clock().monotonic() + std::chrono::milliseconds(kSilenceMsMax);
+// Waits until the export that has taken over has ended. Returns false if it never reports, and so
+// does not use this log. `seen` is the time of the last report that this instance has made or read.
+bool await_successor(Backend& log, const std::string& group, const ExportOptions& options,
+                     Timestamp& seen) {
+  constexpr std::chrono::milliseconds kHeartbeat(JobRecord::kHeartbeatMs);
+  constexpr std::chrono::seconds kPoll(1);
   bool has_reported = false;
-  while (!options.stop.stop_requested()) {
-    exporting::wait_unless_stopped(std::chrono::seconds(1), options.stop);
-    const std::optional<JobRecord> report = recent_report(log, group);
-    if (report ? report->state > JobRecord::State::kPaused : has_reported) {
-      break;
+  exporting::wait_unless_stopped(kHeartbeat, options.stop);
+  for (Duration silence{}; !options.stop.stop_requested(); silence += kPoll) {
+    const auto offsets = log.admin().group_offsets(group);
+    const auto report = offsets.ok() && !offsets->empty()
+                            ? JobRecord::decode(offsets->front().second.metadata)
+                            : std::nullopt;
+    if (report && std::exchange(seen, report->time) != report->time) {
+      if (report->state > JobRecord::State::kPaused) {
+        break;
+      }
+      if (!std::exchange(has_reported, true)) {
+        WEIR_WARN("another instance exports {}; this one waits until it has ended", options.topic);
+      }
+      silence = {};
+    } else if (!offsets.ok() && is_retriable(offsets.error().code())) {
+      silence = {};  // the application ends if the outage lasts
+    } else if (silence >= 4 * kHeartbeat) {
+      return has_reported;
     }
-    if (report && report->time != first && !std::exchange(has_reported, true)) {
-      WEIR_WARN("another instance exports {}; this one waits until it has ended", options.topic);
-    }
-    if (!has_reported && system_clock().monotonic() > deadline) {
-      return false;
-    }
+    exporting::wait_unless_stopped(kPoll, options.stop);
   }
   return true;
 }
@@ -147,13 +146,13 @@ Status JobRunner::export_in_turn(Backend& log, const Job& job) {
   const ExportOptions& options = job.export_options;
   const std::string group =
       internal::export_group(options.topic, job.destination->location(options.topic));
-  while (true) {
-    const Status done =
-        exporting::run_export_in_steps(log, *job.destination, options, steps_.cuts_of(job))
-            .status();
+  for (Timestamp reported = kNoTimestamp;;) {
+    const Status done = exporting::run_export_in_steps(log, *job.destination, options,
+                                                       steps_.cuts_of(job), &reported)
+                            .status();
     const bool is_superseded = !done.ok() && (done.error().code() == Errc::kFenced ||
                                               done.error().code() == Errc::kLocked);
-    if (!is_superseded || !follows_ || !await_successor(log, group, options)) {
+    if (!is_superseded || !follows_ || !await_successor(log, group, options, reported)) {
       return done;
     }
   }

@@ -32,8 +32,8 @@ struct CompactionCounts {
 //
 //   - Of records below the map's end the last one of a key stays. A tombstone stays until the
 //   delete
-//     horizon of its batch, which is set by the first pass that leaves a tombstone in it: bit 6 of
-//     the attributes, baseTimestamp is the horizon then.
+//     horizon of its batch, which is set by the first pass that has mapped all its records and
+//     leaves a tombstone in it: bit 6 of the attributes, baseTimestamp is the horizon then.
 //   - Records of aborted transactions go. A marker goes when a former pass found nothing left of
 //   its
 //     transaction, and the horizon that it set has passed.

@@ -45,8 +45,9 @@ class Cuts {
 };
 
 // Like run_export(), but it commits only at a cut, unless `cuts` is null. Without following, it ends
-// at the latest one.
+// at the latest one. Unless `reported` is null, it gets the time of the last JobRecord published.
 Result<ExportProgress> run_export_in_steps(Backend& log, ExportDestination& destination,
-                                           const ExportOptions& options, Cuts* cuts);
+                                           const ExportOptions& options, Cuts* cuts,
+                                           Timestamp* reported = nullptr);
 
 }  // namespace weir::exporting

@@ -27,7 +27,8 @@ constexpr std::size_t kPollBytesMax = 4U << 20U;
 // Reads the topic, and starts again from the destination's position after each outage.
 class ExportRun {
  public:
-  ExportRun(Backend& log, ExportDestination& destination, const ExportOptions& options, Cuts* cuts)
+  ExportRun(Backend& log, ExportDestination& destination, const ExportOptions& options, Cuts* cuts,
+            Timestamp* reported)
       : log_(log),
         destination_(destination),
         options_(options),
@@ -35,7 +36,7 @@ class ExportRun {
         check_(log, destination, options),
         delivery_(log, destination, options, progress_),
         redrives_(log, destination, options, delivery_),
-        publisher_(log, destination, options) {}
+        publisher_(log, destination, options, reported) {}
 
   Result<ExportProgress> run() {
     Result<ExportProgress> outcome = attempt_until_done();
@@ -391,9 +392,10 @@ Status check_export_options(const ExportOptions& options) {
 }  // namespace
 
 Result<ExportProgress> run_export_in_steps(Backend& log, ExportDestination& destination,
-                                           const ExportOptions& options, Cuts* cuts) {
+                                           const ExportOptions& options, Cuts* cuts,
+                                           Timestamp* reported) {
   WEIR_TRY(check_export_options(options));
-  return ExportRun(log, destination, options, cuts).run();
+  return ExportRun(log, destination, options, cuts, reported).run();
 }
 
 }  // namespace exporting

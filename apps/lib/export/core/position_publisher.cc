@@ -8,16 +8,18 @@
 namespace weir::exporting {
 
 PositionPublisher::PositionPublisher(Backend& log, const ExportDestination& destination,
-                                     const ExportOptions& options)
+                                     const ExportOptions& options, Timestamp* reported)
     : log_(log),
       options_(options),
       group_(internal::export_group(options.topic, destination.location(options.topic))),
-      latest_{.record = {
-                  .is_continuous = options.follow,
-                  .since = system_clock().now(),
-                  .interval_ms = destination.commit_interval() / std::chrono::milliseconds(1),
-                  .location = destination.location(options.topic),
-              }} {
+      latest_{.record =
+                  {
+                      .is_continuous = options.follow,
+                      .since = system_clock().now(),
+                      .interval_ms = destination.commit_interval() / std::chrono::milliseconds(1),
+                      .location = destination.location(options.topic),
+                  }},
+      reported_(reported) {
   if (options.publishes_position) {
     thread_ = std::thread([this] { run(); });
   }
@@ -167,6 +169,9 @@ Status PositionPublisher::publish(Report report) {
   WEIR_TRY_ASSIGN(const std::unique_ptr<Group> group, log->make_group(group_));
   WEIR_TRY(group->commit(offsets));
   has_published_ = true;
+  if (reported_ != nullptr) {
+    *reported_ = record.time;
+  }
   if (is_finished) {
     log->admin().delete_group(group_).ignore("the record says that the export has finished");
   }

@@ -20,8 +20,9 @@ namespace weir::exporting {
 // Bounds:    only the latest position waits to be published.
 class PositionPublisher {
  public:
+  // Unless `reported` is null, it has the time of the last report after the destructor.
   PositionPublisher(Backend& log, const ExportDestination& destination,
-                    const ExportOptions& options);
+                    const ExportOptions& options, Timestamp* reported);
   PositionPublisher(const PositionPublisher&) = delete;
   PositionPublisher& operator=(const PositionPublisher&) = delete;
   // Publishes the outcome.
@@ -59,6 +60,7 @@ class PositionPublisher {
   bool has_news_ WEIR_GUARDED_BY(mutex_) = false;
 
   // Of the publishing thread.
+  Timestamp* const reported_;
   std::unique_ptr<Backend> own_log_;
   std::optional<std::vector<PartitionOffset>> earlier_;  // what the group had before this run
   bool has_published_ = false;
