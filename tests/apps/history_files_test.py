@@ -433,7 +433,7 @@ class WholeInput(JobCase):
     def test_records_in_the_future_are_a_loss_unless_a_limit_was_set(self):
         text = sales((1, "08:00:00")) + "a,2,2150-01-01T00:00:00Z\n"
         self.assertEqual(self.values("hourly", text, code=1), [window("02T08", 1)])
-        self.assert_said("dropped 1 record with reason future_timestamp")
+        self.assert_said("dropped 1 record with reason future_timestamp", "in.csv:3: its event time 2150-01-01")
         self.values("hourly", text, "--config", "weir.timestamp.after.max.ms=1000")
 
     def test_the_window_of_a_quiet_key_closes(self):

@@ -26,6 +26,8 @@ SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
       serdes_{options.schema_registry, options.serde_settings},
       timestamps_(timestamps),
       threads_(static_cast<std::size_t>(std::max<std::int64_t>(options.num_stream_threads, 1))),
+      ahead_max_ms_(options.timestamp_after_max_ms < 0 ? INT64_MAX
+                                                       : options.timestamp_after_max_ms),
       notices_(notices),
       partitioning_(std::move(partitioning)),
       records_(static_cast<std::size_t>(partitioning_.partitions), Spool()),
@@ -134,6 +136,13 @@ Status SortedInput::follow_time(const Target& target, const InputLine& line) {
                  "as an ordinary member, or skip such records with --config "
                  "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp");
   } else if (line.time.timestamp >= 0 && target.has_payload_time) {
+    if (line.time.timestamp - now_ > ahead_max_ms_ &&
+        target.totals.latest - now_ <= ahead_max_ms_) {
+      notices_.warn(
+          "future times", line.line,
+          fmt::format("its event time {} is the first of topic {} that is too far in the future",
+                      event_time_text(line.time.timestamp), target.topic));
+    }
     target.totals.earliest = std::min(target.totals.earliest, line.time.timestamp);
     target.totals.latest = std::max(target.totals.latest, line.time.timestamp);
     previous_time_ = line.time;

@@ -102,6 +102,8 @@ class SortedInput {
   const SerdeEnvironment serdes_;
   const Timestamps timestamps_;
   const std::size_t threads_;
+  const Timestamp now_ = system_clock().now();
+  const std::int64_t ahead_max_ms_;
   cli::Notices& notices_;
   const Partitioning partitioning_;
   std::vector<Spool> records_;                      // by partition, in the order of the files
