@@ -9,6 +9,7 @@
 #include <cstring>
 #include <cwchar>
 #include <cwctype>
+#include <utility>
 
 namespace weir {
 namespace {
@@ -142,6 +143,7 @@ inline AsciiPass mask_ascii(std::string& text) {
 [[gnu::flatten]] std::vector<std::string> words_of_mask(const std::string& mask,
                                                         std::size_t count) {
   constexpr std::size_t kShortWordMax = 15;  // it fits into a std::string itself
+  const char* const end = mask.data() + mask.size();
   std::vector<std::string> result;
   result.reserve(count);
   for (const char* at = mask.c_str(); count > 0; --count) {
@@ -150,7 +152,7 @@ inline AsciiPass mask_ascii(std::string& text) {
     }
     const std::size_t size = std::strlen(at);
     // A copy of a fixed size has no branch on the word's length, which no processor can guess.
-    if (size <= kShortWordMax && at + kShortWordMax <= mask.data() + mask.size()) {
+    if (size <= kShortWordMax && std::cmp_less_equal(kShortWordMax, end - at)) {
       result.emplace_back(at, kShortWordMax).erase(size);
     } else {
       result.emplace_back(at, size);
