@@ -327,7 +327,7 @@ void Client::on_request(std::int16_t api_key, int descriptor) {
   } else if (api_key == kTxnOffsetCommitKey) {
     forget_coordinator_lookup();
   } else if (api_key == kJoinGroupKey) {
-    has_sent_join_ = true;
+    ++joins_sent_;
   }
 }
 
@@ -543,6 +543,12 @@ Result<MetadataPtr> Client::list_brokers(Duration timeout) {
   WEIR_TRY(check(code, "connect to Kafka"));
   context_->connections().learn(brokers_of(*metadata));
   return metadata;
+}
+
+Result<MetadataPtr> Client::list_topics(Duration timeout) {
+  const rd_kafka_metadata_t* response = nullptr;
+  WEIR_TRY(check(rd_kafka_metadata(handle_, 1, nullptr, &response, to_ms(timeout)), "list topics"));
+  return MetadataPtr(response);
 }
 
 Result<MetadataPtr> Client::await_brokers(Duration timeout) {

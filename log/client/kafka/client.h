@@ -84,6 +84,8 @@ class Client {
   // Repeats that until a broker responds.
   Result<MetadataPtr> await_brokers(Duration timeout);
   Status connect(Duration timeout) { return await_brokers(timeout).status(); }
+  // One request for the metadata of all topics.
+  Result<MetadataPtr> list_topics(Duration timeout);
 
   // Sends an admin request and waits for its result event, or until `cancel` is true.
   using Request = std::function<void(rd_kafka_AdminOptions_t*, rd_kafka_queue_t*)>;
@@ -99,7 +101,7 @@ class Client {
   // Null unless the client adapts its fetch.wait.max.ms.
   FetchWait* fetch_wait() { return fetch_wait_.get(); }
 
-  bool has_sent_join() const { return has_sent_join_; }
+  std::uint64_t joins_sent() const { return joins_sent_; }
 
   // Runs pending error and delivery callbacks.
   void serve() const { rd_kafka_poll(handle_, 0); }
@@ -144,7 +146,7 @@ class Client {
   std::unique_ptr<FetchWait> fetch_wait_;
   const int timer_slack_ = timer_slack();  // of the creating thread
   std::atomic<bool> topic_alert_{false};
-  std::atomic<bool> has_sent_join_{false};
+  std::atomic<std::uint64_t> joins_sent_{0};
   std::atomic<MonotonicTime> all_down_at_{MonotonicTime::min()};
   std::atomic<int> all_down_repeats_{0};
   Mutex mutex_;

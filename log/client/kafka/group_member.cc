@@ -1,7 +1,5 @@
 #include "log/client/kafka/group_member.h"
 
-#include "log/storage/partition/topic_settings.h"
-
 #include <weir/runtime/internal/session_poll_interval.h>
 #include <weir/runtime/logger.h>
 
@@ -36,15 +34,15 @@ std::string strategy_of(const std::vector<std::string>& assignors) {
 ClientSpec member_spec(const std::string& group, const GroupOptions& options) {
   const int session_ms = to_ms(options.session_timeout);
   ClientSpec spec;
-  // A member learns of a rebalance from a heartbeat, and of new partitions from a metadata refresh.
-  spec.defaults = {{"heartbeat.interval.ms", std::to_string(std::clamp(session_ms / 4, 1, 450))},
-                   {"topic.metadata.refresh.interval.ms", "5000"}};
+  // A member learns of a rebalance from a heartbeat.
+  spec.defaults = {{"heartbeat.interval.ms", std::to_string(std::clamp(session_ms / 4, 1, 450))}};
   // If the coordinator rejects a commit while its connection is the only one, librdkafka closes that
   // connection and then queues FindCoordinator on it. The member sends no heartbeats until that
   // request times out, and loses its session. Staying connected to all brokers avoids this.
   spec.defaults.emplace("enable.sparse.connections", "false");
   spec.required = {{"group.id", group},
-                   {"partition.assignment.strategy", strategy_of(options.assignors)}};
+                   {"partition.assignment.strategy", strategy_of(options.assignors)},
+                   {Subscription::kRefreshProperty, "-1"}};
   const GroupOptions unset;
   const bool is_default_session = options.session_timeout == unset.session_timeout ||
                                   options.session_timeout == kPipelineSessionTimeout;
@@ -103,6 +101,7 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
         to_ms(member->max_poll_interval_), group);
   }
   member->queue_.reset(rd_kafka_queue_get_consumer(client->get()));
+  member->subscription_ = std::make_unique<Subscription>(*client, group);
   member->client_ = std::move(client);
   if (member->waker_) {
     rd_kafka_queue_cb_event_enable(
@@ -116,7 +115,7 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
 // fails an assertion in librdkafka, even if it has lost its member id since.
 bool GroupMember::destroy_may_crash() const {
   return is_cooperative_ && !was_assigned_ && !library_is_at_least(2, 3) &&
-         (!instance_id_.empty() || (client_->has_sent_join() && !has_wrong_assignor_));
+         (!instance_id_.empty() || (client_->joins_sent() > 0 && !has_wrong_assignor_));
 }
 
 GroupMember::~GroupMember() {
@@ -152,16 +151,6 @@ GroupMember::~GroupMember() {
     // The handle no longer takes part in the group. Its idle threads end with the process.
     [[maybe_unused]] const Client* abandoned = client_.release();
   }
-}
-
-Status GroupMember::subscribe(const std::vector<std::string>& topics) {
-  std::vector<TopicPartition> names;
-  for (const std::string& topic : topics) {
-    WEIR_TRY(validate_topic_name(topic));
-    names.push_back({topic, PartitionId(RD_KAFKA_PARTITION_UA)});
-  }
-  return client_->check(rd_kafka_subscribe(client_->get(), partition_list(names).get()),
-                        "join group " + group_);
 }
 
 // librdkafka tracks what the member owns separately from what it fetches, so an empty list completes
@@ -204,6 +193,7 @@ Result<std::optional<Rebalance>> GroupMember::next_rebalance(Duration timeout) {
     rebalance.partitions = partitions_of(rd_kafka_event_topic_partition_list(event.get()));
     if (rd_kafka_event_error(event.get()) == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
       was_assigned_ = true;
+      joins_ended_ = client_->joins_sent();
     } else {
       rebalance.kind = rd_kafka_assignment_lost(client_->get()) != 0 ? Rebalance::Kind::kLost
                                                                      : Rebalance::Kind::kRevoked;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/client/kafka/client.h"
+#include "log/client/kafka/subscription.h"
 
 namespace weir::log::kafka {
 
@@ -23,7 +24,11 @@ class GroupMember {
 
   // Makes the destructor leave the group even if the member is static.
   void give_up_instance() { keeps_instance_ = false; }
-  Status subscribe(const std::vector<std::string>& topics);
+  Status subscribe(const std::vector<std::string>& topics) { return subscription_->set(topics); }
+  // Rejoins if a topic has changed. Call it when next_rebalance() has returned no step.
+  Status follow_topics() {
+    return client_->joins_sent() == joins_ended_ ? subscription_->poll() : Status();
+  }
   // Completes the rebalance step that the previous call returned, and returns the next one.
   Result<std::optional<Rebalance>> next_rebalance(Duration timeout = Duration::zero());
   Status commit(std::span<const PartitionOffset> offsets);
@@ -51,11 +56,13 @@ class GroupMember {
   std::string instance_id_;
   std::function<void()> waker_;
   std::unique_ptr<Client> client_;
+  std::unique_ptr<Subscription> subscription_;
   QueuePtr queue_;
   std::optional<Rebalance::Kind> unacknowledged_;
   Duration listed_term_{};
   Duration max_poll_interval_{};
   Deadline poll_due_{Duration::zero()};
+  std::uint64_t joins_ended_ = 0;  // those sent before the last assignment
   bool is_cooperative_ = false;
   bool keeps_instance_ = false;
   bool was_assigned_ = false;

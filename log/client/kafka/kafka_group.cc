@@ -113,7 +113,10 @@ Status KafkaGroup::poll() {
     WEIR_TRY(deliver(*rebalance));
   }
   check_inherited_assignment();
-  return member_ && needs_new_member_ ? replace_member() : Status();
+  if (!member_) {
+    return {};
+  }
+  return needs_new_member_ ? replace_member() : member_->follow_topics();
 }
 
 Result<bool> KafkaGroup::has_ownerless_partitions() {

@@ -190,10 +190,7 @@ Result<TopicInfo> TopicCatalog::find_growable(const std::string& name) {
 Result<std::vector<TopicDescription>> TopicCatalog::list() {
   std::vector<TopicInfo> topics;
   const auto load = [&](Duration timeout) -> Status {
-    const rd_kafka_metadata_t* response = nullptr;
-    WEIR_TRY(client_.check(rd_kafka_metadata(client_.get(), 1, nullptr, &response, to_ms(timeout)),
-                           "list topics"));
-    const MetadataPtr metadata(response);
+    WEIR_TRY_ASSIGN(const MetadataPtr metadata, client_.list_topics(timeout));
     topics.clear();
     for (int i = 0; i < metadata->topic_cnt; ++i) {
       topics.push_back(topic_info_of(metadata->topics[i]));
