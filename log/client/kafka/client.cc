@@ -16,6 +16,8 @@ constexpr std::int16_t kFetchApiKey = 1;
 constexpr std::int16_t kMetadataApiKey = 3;
 constexpr std::int16_t kFindCoordinatorKey = 10;
 constexpr std::int16_t kJoinGroupKey = 11;
+constexpr std::int16_t kHeartbeatKey = 12;
+constexpr std::int16_t kSyncGroupKey = 14;
 constexpr std::int16_t kTxnOffsetCommitKey = 28;
 
 // librdkafka's main thread rounds its sleep down to milliseconds, and spins for the rest before each
@@ -312,6 +314,15 @@ void Client::on_response(std::int16_t api_key, Code code, Duration elapsed) {
     fetch_wait_->note_response(system_clock().monotonic(),
                                code == kNoError ? std::optional(elapsed) : std::nullopt);
   }
+  if (api_key == awaited_group_key_) {
+    group_response_at_ = system_clock().monotonic();
+    awaited_group_key_ = -1;
+  }
+}
+
+Duration Client::group_silence() const {
+  return awaited_group_key_ >= 0 ? Duration::zero()
+                                 : system_clock().monotonic() - group_response_at_.load();
 }
 
 void Client::on_request(std::int16_t api_key, int descriptor) {
@@ -326,8 +337,9 @@ void Client::on_request(std::int16_t api_key, int descriptor) {
     lookup_socket_ = descriptor;
   } else if (api_key == kTxnOffsetCommitKey) {
     forget_coordinator_lookup();
-  } else if (api_key == kJoinGroupKey) {
-    ++joins_sent_;
+  } else if (api_key == kJoinGroupKey || api_key == kSyncGroupKey || api_key == kHeartbeatKey) {
+    has_sent_join_ = true;  // the others follow it
+    awaited_group_key_ = api_key;
   }
 }
 

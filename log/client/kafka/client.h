@@ -101,7 +101,9 @@ class Client {
   // Null unless the client adapts its fetch.wait.max.ms.
   FetchWait* fetch_wait() { return fetch_wait_.get(); }
 
-  std::uint64_t joins_sent() const { return joins_sent_; }
+  bool has_sent_join() const { return has_sent_join_; }
+  // The time since the last JoinGroup, SyncGroup or Heartbeat request ended; zero during one.
+  Duration group_silence() const;
 
   // Runs pending error and delivery callbacks.
   void serve() const { rd_kafka_poll(handle_, 0); }
@@ -146,7 +148,9 @@ class Client {
   std::unique_ptr<FetchWait> fetch_wait_;
   const int timer_slack_ = timer_slack();  // of the creating thread
   std::atomic<bool> topic_alert_{false};
-  std::atomic<std::uint64_t> joins_sent_{0};
+  std::atomic<bool> has_sent_join_{false};
+  std::atomic<std::int16_t> awaited_group_key_{-1};  // the API key; -1: none
+  std::atomic<MonotonicTime> group_response_at_{system_clock().monotonic()};
   std::atomic<MonotonicTime> all_down_at_{MonotonicTime::min()};
   std::atomic<int> all_down_repeats_{0};
   Mutex mutex_;

@@ -101,7 +101,8 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
         to_ms(member->max_poll_interval_), group);
   }
   member->queue_.reset(rd_kafka_queue_get_consumer(client->get()));
-  member->subscription_ = std::make_unique<Subscription>(*client, group);
+  member->subscription_ = std::make_unique<Subscription>(
+      *client, group, duration_property(*client, "heartbeat.interval.ms"));
   member->client_ = std::move(client);
   if (member->waker_) {
     rd_kafka_queue_cb_event_enable(
@@ -115,7 +116,7 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
 // fails an assertion in librdkafka, even if it has lost its member id since.
 bool GroupMember::destroy_may_crash() const {
   return is_cooperative_ && !was_assigned_ && !library_is_at_least(2, 3) &&
-         (!instance_id_.empty() || (client_->joins_sent() > 0 && !has_wrong_assignor_));
+         (!instance_id_.empty() || (client_->has_sent_join() && !has_wrong_assignor_));
 }
 
 GroupMember::~GroupMember() {
@@ -127,16 +128,14 @@ GroupMember::~GroupMember() {
     acknowledge();
   };
   const auto has_events = [this] { return rd_kafka_queue_length(queue_.get()) > 0; };
-  const auto is_listed = [this] { return !library_metadata().member_id.empty(); };
-  serve_while([&] {
-    return has_events() || (destroy_may_crash() && (!instance_id_.empty() || is_listed()));
-  });
+  serve_while(
+      [&] { return has_events() || (destroy_may_crash() && (!instance_id_.empty() || has_id())); });
   bool must_abandon = destroy_may_crash();
   // A cooperative member without partitions closes without leaving, so the next rebalance would wait
   // for its session to time out. Unsubscribing leaves as soon as a rebalance in progress has ended.
   if (is_cooperative_ && !keeps_instance_ && !must_abandon) {
     rd_kafka_unsubscribe(client_->get());
-    serve_while([&] { return has_events() || is_listed(); });
+    serve_while([&] { return has_events() || has_id(); });
   }
 
   QueuePtr closing(rd_kafka_queue_new(client_->get()));
@@ -193,7 +192,6 @@ Result<std::optional<Rebalance>> GroupMember::next_rebalance(Duration timeout) {
     rebalance.partitions = partitions_of(rd_kafka_event_topic_partition_list(event.get()));
     if (rd_kafka_event_error(event.get()) == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
       was_assigned_ = true;
-      joins_ended_ = client_->joins_sent();
     } else {
       rebalance.kind = rd_kafka_assignment_lost(client_->get()) != 0 ? Rebalance::Kind::kLost
                                                                      : Rebalance::Kind::kRevoked;

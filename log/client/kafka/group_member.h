@@ -24,17 +24,14 @@ class GroupMember {
 
   // Makes the destructor leave the group even if the member is static.
   void give_up_instance() { keeps_instance_ = false; }
-  Status subscribe(const std::vector<std::string>& topics) { return subscription_->set(topics); }
-  // Rejoins if a topic has changed. Call it when next_rebalance() has returned no step.
-  Status follow_topics() {
-    return client_->joins_sent() == joins_ended_ ? subscription_->poll() : Status();
-  }
+  Subscription& subscription() { return *subscription_; }
   // Completes the rebalance step that the previous call returned, and returns the next one.
   Result<std::optional<Rebalance>> next_rebalance(Duration timeout = Duration::zero());
   Status commit(std::span<const PartitionOffset> offsets);
   // Outside a generation, the generation is -1 and the member id is still not empty, which
   // distinguishes it from a client that never joined.
   GroupMetadata metadata() const;
+  bool has_id() const { return !library_metadata().member_id.empty(); }
   bool is_cooperative() const { return is_cooperative_; }
   // Whether the last error of next_rebalance() says that the other members use another assignor.
   bool has_wrong_assignor() const { return has_wrong_assignor_; }
@@ -62,7 +59,6 @@ class GroupMember {
   Duration listed_term_{};
   Duration max_poll_interval_{};
   Deadline poll_due_{Duration::zero()};
-  std::uint64_t joins_ended_ = 0;  // those sent before the last assignment
   bool is_cooperative_ = false;
   bool keeps_instance_ = false;
   bool was_assigned_ = false;

@@ -29,7 +29,7 @@ Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
                            [this](const std::string& topic) { return subscribes_to(topic); });
   if (member_) {
     needs_new_member_ |= drops_topic && is_replaceable();
-    WEIR_TRY(needs_new_member_ ? Status() : member_->subscribe(subscription_));
+    WEIR_TRY(needs_new_member_ ? Status() : member_->subscription().set(subscription_));
   } else {
     WEIR_TRY(prefers_cooperative() ? start_member({"cooperative-sticky"})
                                    : start_member(options_.assignors));
@@ -42,7 +42,7 @@ Status KafkaGroup::start_member(std::vector<std::string> assignors) {
   GroupOptions options = options_;
   options.assignors = std::move(assignors);
   WEIR_TRY_ASSIGN(auto member, GroupMember::create(context_, id_, options, waker_));
-  WEIR_TRY(member->subscribe(subscription_));
+  WEIR_TRY(member->subscription().set(subscription_));
   forget_membership();
   offers_upgrade_ = prefers_cooperative() && options.assignors.front() == kUpgradeAssignor;
   member_ = std::move(member);
@@ -113,10 +113,26 @@ Status KafkaGroup::poll() {
     WEIR_TRY(deliver(*rebalance));
   }
   check_inherited_assignment();
-  if (!member_) {
-    return {};
+  WEIR_TRY(member_ && !needs_new_member_ && member_->subscription().poll() ? follow_topics()
+                                                                           : Status());
+  return member_ && needs_new_member_ ? replace_member() : Status();
+}
+
+Status KafkaGroup::follow_topics() {
+  Subscription& subscription = member_->subscription();
+  const auto is_gone = [&](const TopicPartition& partition) {
+    return subscription.was_deleted(partition.topic);
+  };
+  std::vector<TopicPartition> lost;
+  std::ranges::copy_if(owned_, std::back_inserter(lost), is_gone);
+  if (lost.empty()) {
+    // A member without an id is joining anyway, and a subscription can then fail an assertion.
+    return member_->has_id() ? subscription.renew() : Status();
   }
-  return needs_new_member_ ? replace_member() : member_->follow_topics();
+  std::erase_if(owned_, is_gone);
+  needs_new_member_ = true;  // this one would keep them, and not report them if the topic returns
+  listener_->on_lost(lost);
+  return {};
 }
 
 Result<bool> KafkaGroup::has_ownerless_partitions() {
@@ -222,7 +238,7 @@ Status KafkaGroup::deliver(const Rebalance& rebalance) {
   for (const TopicPartition& partition : rebalance.partitions) {
     owned_.erase(partition);
   }
-  // The partitions of a deleted topic are reported as lost too, and the others stay.
+  // If librdkafka notices the deletion of a topic first, only its partitions are lost.
   if (rebalance.kind == Rebalance::Kind::kLost && owned_.empty()) {
     forget_membership();
   }

@@ -61,6 +61,7 @@ class KafkaGroup final : public Group {
   Status restart_expelled();
   Status restart_unless_replaced(Error fenced);
   Status replace_member();
+  Status follow_topics();
   Result<bool> has_ownerless_partitions();
   void check_inherited_assignment();
   Status deliver(const Rebalance& rebalance);

@@ -12,7 +12,6 @@ constexpr Duration kListingInterval = std::chrono::seconds(5);
 constexpr Duration kListingTimeout = std::chrono::seconds(3);
 constexpr Duration kFirstListingTimeout = std::chrono::seconds(1);
 constexpr std::int32_t kCountUnknown = -1;
-constexpr std::int32_t kCountUnauthorized = -2;
 
 Duration listing_interval_of(const ClientConfig& config) {
   const std::string text = config.property(Subscription::kRefreshProperty);
@@ -22,8 +21,11 @@ Duration listing_interval_of(const ClientConfig& config) {
 
 }  // namespace
 
-Subscription::Subscription(Client& client, std::string group)
-    : client_(client), group_(std::move(group)), interval_(listing_interval_of(client.config())) {}
+Subscription::Subscription(Client& client, std::string group, Duration heartbeat_interval)
+    : client_(client),
+      group_(std::move(group)),
+      interval_(listing_interval_of(client.config())),
+      silence_max_(heartbeat_interval + kListingTimeout) {}
 
 Status Subscription::set(const std::vector<std::string>& topics) {
   std::vector<TopicPtr> opened;
@@ -36,73 +38,70 @@ Status Subscription::set(const std::vector<std::string>& topics) {
   }
   listing_ = {};
   opened_ = std::move(opened);
-  counts_ = std::move(counts);
-  if (!counts_.empty()) {
-    counts_ = counts_after(client_.list_brokers(kFirstListingTimeout));
+  listed_ = std::move(counts);
+  if (!listed_.empty()) {
+    take(client_.list_brokers(kFirstListingTimeout));
   }
   next_listing_ = Deadline(interval_);
-  return subscribe();
+  return renew();
 }
 
-Status Subscription::poll() {
-  if (!listing_.valid() && next_listing_.expired() && !counts_.empty()) {
-    next_listing_ = Deadline(interval_);
-    listing_ =
-        std::async(std::launch::async, [this] { return client_.list_brokers(kListingTimeout); });
+bool Subscription::poll() {
+  if (!listing_.valid() && next_listing_.expired() && !listed_.empty()) {
+    start_listing();
   }
   if (!listing_.valid() || listing_.wait_for(Duration::zero()) != std::future_status::ready) {
-    return {};
+    return false;
   }
-  Counts counts = counts_after(listing_.get());
-  if (counts == counts_) {
-    return {};
-  }
-  const bool has_lost_topic = std::ranges::any_of(counts, [this](const auto& topic) {
-    return topic.second == 0 && counts_.at(topic.first) > 0;
-  });
-  if (has_lost_topic && !report_deletion().ok()) {
-    return {};  // the next listing finds the same change
-  }
-  counts_ = std::move(counts);
-  return has_lost_topic ? Status() : subscribe();
+  take(listing_.get());
+  return listed_ != subscribed_;
+}
+
+bool Subscription::was_deleted(const std::string& topic) const {
+  const auto found = listed_.find(topic);
+  return found != listed_.end() && found->second == 0 && subscribed_.at(topic) != 0;
+}
+
+// If librdkafka's own request for metadata is lost during a join, it waits silently for another one
+// that updates the group. Of the requests in its API, only that for all topics does.
+void Subscription::start_listing() {
+  const auto may_exist = [](const auto& topic) { return topic.second != 0; };
+  const bool may_be_stuck =
+      client_.group_silence() > silence_max_ && std::ranges::any_of(listed_, may_exist);
+  next_listing_ = Deadline(interval_);
+  listing_ =
+      std::async(std::launch::async, may_be_stuck ? &Client::list_topics : &Client::list_brokers,
+                 &client_, kListingTimeout);
 }
 
 // A count stays as it is if the request or its topic has a temporary error.
-Subscription::Counts Subscription::counts_after(const Result<MetadataPtr>& listing) const {
-  Counts counts = counts_;
+void Subscription::take(const Result<MetadataPtr>& listing) {
   if (!listing.ok()) {
-    return counts;
+    return;
   }
-  for (const rd_kafka_metadata_topic_t& topic :
-       std::span((*listing)->topics, static_cast<std::size_t>((*listing)->topic_cnt))) {
-    const auto found = counts.find(topic.topic);
-    if (found == counts.end()) {
-      continue;
-    }
-    if (topic.err == kNoError || topic.err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
-      found->second = topic.partition_cnt;
-    } else if (topic.err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED) {
-      found->second = kCountUnauthorized;
+  const std::span topics((*listing)->topics, static_cast<std::size_t>((*listing)->topic_cnt));
+  for (auto& [name, count] : listed_) {
+    const auto topic = std::ranges::find(topics, std::string_view(name), [](const auto& listed) {
+      return std::string_view(listed.topic);
+    });
+    if (topic == topics.end() || topic->err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART ||
+        topic->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED) {
+      count = 0;
+    } else if (topic->err == kNoError) {
+      count = topic->partition_cnt;
     }
   }
-  return counts;
 }
 
-// librdkafka postpones this until a rebalance in progress has ended, and then rejoins with the counts
-// of the last listing.
-Status Subscription::subscribe() {
+Status Subscription::renew() {
+  subscribed_ = listed_;
   std::vector<TopicPartition> names;
-  names.reserve(counts_.size());
-  for (const auto& [name, count] : counts_) {
+  names.reserve(listed_.size());
+  for (const auto& [name, count] : listed_) {
     names.push_back({name, PartitionId(RD_KAFKA_PARTITION_UA)});
   }
   return client_.check(rd_kafka_subscribe(client_.get(), partition_list(names).get()),
                        "join group " + group_);
-}
-
-// Only a listing of all topics makes librdkafka report the partitions of a deleted one as lost.
-Status Subscription::report_deletion() {
-  return client_.list_topics(kListingTimeout).status();
 }
 
 }  // namespace weir::log::kafka
