@@ -2,6 +2,7 @@
 import json
 import pathlib
 import re
+import shlex
 import subprocess
 
 from import_case import ImportCase, support
@@ -160,6 +161,21 @@ class Inserts(ImportCase):
         self.sql("BEGIN; CREATE TABLE e2 (LIKE e); SAVEPOINT s; INSERT INTO e2 VALUES (2); RELEASE s;"
                  "ALTER TABLE e ATTACH PARTITION e2 FOR VALUES IN (2); COMMIT")
         self.assertIn("has only its inserts", self.run_import())
+
+    def test_a_row_of_a_later_transaction_before_an_attachment_is_reported(self):
+        self.sql("CREATE TABLE e (n int) PARTITION BY LIST (n); ALTER PUBLICATION weir ADD TABLE e;"
+                 "CREATE TABLE e1 (LIKE e); CREATE TABLE e2 (LIKE e)")
+        self.run_import()
+        self.sql("ALTER TABLE e ATTACH PARTITION e1 FOR VALUES IN (1)")
+        self.assertEqual(self.run_import(), "")
+        self.sql("TRUNCATE e1; INSERT INTO e VALUES (1)")
+        self.assertEqual(self.run_import(), "")
+        self.sql(f"BEGIN; SELECT txid_current();\n\\! {shlex.join(self.psql())} -c 'INSERT INTO e2 VALUES (2)'\n"
+                 "ALTER TABLE e ATTACH PARTITION e2 FOR VALUES IN (2); COMMIT")
+        self.assertIn("topic shop.public.e lacks any that were inserted", self.run_import())
+        self.weir("topic", "delete", "shop.public.e")
+        self.run_import("--resync")
+        self.assertCountEqual([row["n"] for _, _, row in self.events("e")], [1, 2])
 
     def test_a_running_import_replaces_the_topic_of_a_table_that_gets_a_key(self):
         self.add_table("u", "id int")

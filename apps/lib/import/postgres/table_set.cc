@@ -24,6 +24,13 @@ std::string new_topic_remedy(const std::string& topic) {
       topic);
 }
 
+bool is_newly_attached(const ImportedTable& table, std::uint32_t oid) {
+  const auto& earlier = table.position->digest.details;
+  return table.catalog.attached.contains(oid) &&
+         !(earlier &&
+           std::ranges::binary_search(earlier->partitions, oid, {}, &TablePartition::oid));
+}
+
 KeyText key_text_of(const PublishedTable& table) {
   return table.key.is_loose ? KeyText::kCanonical : KeyText::kVerbatim;
 }
@@ -137,7 +144,19 @@ void TableSet::plan_inserts(const ImportedTable& table, const KeepsRows& keeps_r
     return;
   }
   const auto has_only_inserts = [&](std::uint32_t oid) {
-    return !TableSql(sql_, table.catalog).may_have_rows_from_ddl(oid);
+    TableSql rows(sql_, table.catalog);
+    if (rows.may_have_rows_from_ddl(oid)) {
+      return false;
+    }
+    // Transaction ids do not show whether a newer transaction ended before ATTACH took its lock.
+    if (is_newly_attached(table, oid) && rows.may_have_rows(oid)) {
+      WEIR_WARN(
+          "a partition that was attached to table {} already has rows, and topic {} lacks any that "
+          "were inserted while ATTACH PARTITION's transaction was open; if rows are missing, "
+          "delete the topic and start the import once with --resync",
+          table.catalog.text(), table.topic);
+    }
+    return true;
   };
   if (position.differs ||
       (!position.copy && !keeps_inserts(table.catalog, position, keeps_rows, has_only_inserts))) {

@@ -72,6 +72,11 @@ bool TableSql::may_have_rows_from_ddl(std::uint32_t oid) {
   return !found.ok() || *found;
 }
 
+bool TableSql::may_have_rows(std::uint32_t oid) {
+  const Result<bool> found = has_row(oid, "true");
+  return !found.ok() || *found;
+}
+
 // LOCK would need a privilege on the whole table. A query takes its snapshot before its lock, and
 // would find a table empty that was rewritten in between.
 Result<bool> TableSql::begin(Catalog& catalog) {

@@ -21,6 +21,7 @@ class TableSql {
   bool keeps_rows_from(Xid horizon, std::uint32_t oid);
   // Whether it may have rows that came with a rewrite or with ATTACH PARTITION.
   bool may_have_rows_from_ddl(std::uint32_t oid);
+  bool may_have_rows(std::uint32_t oid);
 
   // Begins a transaction that locks the table. Returns false if the catalog has changed.
   Result<bool> begin(Catalog& catalog);
