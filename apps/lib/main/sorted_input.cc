@@ -136,6 +136,9 @@ Status SortedInput::follow_time(const Target& target, const InputLine& line) {
                  "as an ordinary member, or skip such records with --config "
                  "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp");
   } else if (line.time.timestamp >= 0 && target.has_payload_time) {
+    if (line.time.timestamp - now_ > ahead_max_ms_) {
+      now_ = system_clock().now();  // a pipe can stay open for hours
+    }
     if (line.time.timestamp - now_ > ahead_max_ms_ &&
         target.totals.latest - now_ <= ahead_max_ms_) {
       notices_.warn(

@@ -102,7 +102,7 @@ class SortedInput {
   const SerdeEnvironment serdes_;
   const Timestamps timestamps_;
   const std::size_t threads_;
-  const Timestamp now_ = system_clock().now();
+  Timestamp now_ = system_clock().now();  // read again when a row seems to be in the future
   const std::int64_t ahead_max_ms_;
   cli::Notices& notices_;
   const Partitioning partitioning_;
