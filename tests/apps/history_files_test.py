@@ -436,16 +436,6 @@ class WholeInput(JobCase):
         self.assert_said("dropped 1 record with reason future_timestamp", "in.csv:3: its event time 2150-01-01")
         self.values("hourly", text, "--config", "weir.timestamp.after.max.ms=1000")
 
-    def test_a_current_row_of_a_long_pipe_is_not_in_the_future(self):
-        program = self.start("hourly", "--read", "-", "--config", "weir.timestamp.after.max.ms=0",
-                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        wait_until(lambda: any(self.temporary.glob("weir-files*")))
-        later = int(datetime.datetime.now(datetime.UTC).timestamp()) + 2
-        wait_until(lambda: datetime.datetime.now(datetime.UTC).timestamp() > later)
-        output, errors = program.communicate(f"{HEADER}a,7,{iso(later)}\n".encode(), TIMEOUT)
-        self.assertEqual(output.split()[-1], b"7")
-        self.assertNotIn(b"future", errors)
-
     def test_the_window_of_a_quiet_key_closes(self):
         text = HEADER + f"a,1,{EIGHT + 600}\nc,2,{EIGHT + 1200}\nc,4,{EIGHT + 15600}\n"
         self.run_program("hourly", "--load", self.file("in.csv", text), "--partitions", "4", "--until-end")
@@ -550,6 +540,16 @@ class Endings(JobCase):
                 self.assertEqual(program.wait(TIMEOUT), -number if number == signal.SIGINT else 1)
                 self.assertIn(b"interrupted", program.stderr.read())
                 self.assertEqual(list(self.temporary.iterdir()), [])
+
+    def test_a_current_row_of_a_long_pipe_is_not_in_the_future(self):
+        program = self.start("hourly", "--read", "-", "--config", "weir.timestamp.after.max.ms=0",
+                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        wait_until(lambda: any(self.temporary.glob("weir-files*")))
+        later = int(datetime.datetime.now(datetime.UTC).timestamp()) + 2
+        wait_until(lambda: datetime.datetime.now(datetime.UTC).timestamp() > later)
+        output, errors = program.communicate(f"{HEADER}a,7,{iso(later)}\n".encode(), TIMEOUT)
+        self.assertEqual(output.split()[-1], b"7")
+        self.assertNotIn(b"future", errors)
 
     def test_a_signal_or_a_closed_pipe_ends_a_run_whose_function_is_blocked(self):
         path = self.file("in", LINES * 100)
