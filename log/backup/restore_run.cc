@@ -1,6 +1,7 @@
 #include "log/backup/restore_files.h"
 #include "log/backup/restore_recovery.h"
 #include "log/backup/restore_target.h"
+#include "log/directory/kafka_files.h"
 #include "log/directory/topic_rules.h"
 #include "log/storage/remote/bucket.h"
 
@@ -64,10 +65,14 @@ Result<RestoreResult> restore_manifest(const BackupStore& store, const BackupMan
   WEIR_TRY(restored.write_other_files(cluster_id));
   WEIR_TRY_ASSIGN(const std::uint64_t aborted, recover_restored(files, clock, target.staging(),
                                                                 restored.local_logs(), rng.next()));
+  const DirectoryLayout staged(target.staging());
+  if (remote != nullptr) {
+    WEIR_TRY(create_directories_durably(files, join_path(staged.log, kRemoteIndexCache)));
+  }
   if (remote != nullptr || !restored.tiered().partitions.empty()) {
-    WEIR_TRY(write_remote_checkpoint(
-        files, join_path(DirectoryLayout(target.staging()).wal, kRemoteOffsetsName),
-        {options.remote_url, restored.tiered().partitions, cluster_id}));
+    WEIR_TRY(
+        write_remote_checkpoint(files, join_path(staged.wal, kRemoteOffsetsName),
+                                {options.remote_url, restored.tiered().partitions, cluster_id}));
   }
   WEIR_TRY(check_not_cancelled(options.transfer));
   WEIR_TRY(target.publish());

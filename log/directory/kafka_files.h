@@ -15,6 +15,10 @@ namespace weir::log {
 // The files of a Kafka log directory that are neither partitions nor checkpoints of offsets. With
 // them `log/` of a directory that was closed is what a broker of the same node id would have left.
 
+// A folder that a broker with tiered storage has. It stays empty, and shows that the log has had a
+// bucket even after wal/ is lost.
+inline constexpr std::string_view kRemoteIndexCache = "remote-log-index-cache";
+
 // First records of a metadata log, behind its LEADER_CHANGE: levels of features and the cluster's
 // min.insync.replicas, as Kafka 4.3 writes them, and this node. `first` is the offset of the first
 // one; the node's epoch is the offset of its own, as a controller gives it.

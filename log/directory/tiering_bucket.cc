@@ -1,5 +1,7 @@
 #include "log/directory/tiering_bucket.h"
 
+#include "log/directory/kafka_files.h"
+
 #include <weir/log/object_stores.h>
 
 #include <fmt/format.h>
@@ -18,7 +20,8 @@ Status TieringBucket::open() {
   const RemoteCheckpoint recorded = table_.snapshot();
   WEIR_TRY_ASSIGN(const std::string leased_url,
                   LeaseFile::last_url(context_.files, context_.layout.wal));
-  was_used_ = !leased_url.empty();
+  was_used_ = !leased_url.empty() ||
+              path_exists(context_.files, join_path(context_.layout.log, kRemoteIndexCache));
   url_ = options.url.empty() ? recorded.url : options.url;
   if (options.connect) {
     store_ = options.connect();
@@ -103,6 +106,13 @@ Status TieringBucket::check_once(bool renews, Rng& rng, bool* is_new) {
   }
   if (!is_owner.ok() || !renews) {
     return is_owner;
+  }
+  if (!is_held()) {
+    Status marked = create_directories_durably(context_.files,
+                                               join_path(context_.layout.log, kRemoteIndexCache));
+    if (!marked.ok() && !is_shortage(marked.error().code())) {
+      return marked;  // a full disk must not stop the uploads that free it
+    }
   }
   WEIR_TRY(lease_->renew(found, claim_, rng));
   table_.set_bucket(url_, claim_.cluster_id);  // saved with the next commit or checkpoint

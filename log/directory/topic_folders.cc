@@ -1,6 +1,7 @@
 #include "log/directory/topic_folders.h"
 
 #include "log/directory/deleted_folders.h"
+#include "log/directory/kafka_files.h"
 #include "log/storage/partition/partition_folder.h"
 
 #include <weir/runtime/logger.h>
@@ -22,7 +23,8 @@ bool is_known_file(const std::string& name) {
                                                 "recovery-point-offset-checkpoint",
                                                 "replication-offset-checkpoint",
                                                 "log-start-offset-checkpoint",
-                                                "cleaner-offset-checkpoint"};
+                                                "cleaner-offset-checkpoint",
+                                                kRemoteIndexCache};
   return std::any_of(std::begin(kKnown), std::end(kKnown), [&name](std::string_view known) {
     return name == known || name == std::string(known) + ".tmp";
   });

@@ -157,6 +157,26 @@ class SecondDisk(TieredCase):
         self.serve(f"file://{archive}")
         self.assertEqual(self.weir("consume", "lines"), self.text)
 
+    def test_the_local_part_of_a_restored_log_does_not_pass_for_the_whole_log(self):
+        first, second, third = (pathlib.Path(self.folder, name) for name in ("first", "second", "third"))
+        for archive in first, second, third:
+            archive.mkdir()
+        backups = str(pathlib.Path(self.folder, "backups"))
+        self.serve(f"file://{first}")
+        self.fill()
+        self.weir("backup", "--to", backups)
+        for archive, restores_into_it in (second, True), (third, False):
+            with self.subTest(restores_into_it=restores_into_it):
+                self.data = f"{archive}-data"
+                self.weir("restore", "--from", backups, *["--remote-url", f"file://{archive}"] * restores_into_it)
+                if not restores_into_it:
+                    server = self.serve(f"file://{archive}")
+                    self.await_tiered()
+                    server.terminate()
+                    server.wait()
+                shutil.rmtree(pathlib.Path(self.data, "wal"))
+                self.assert_fails(2, "the log start of lines-0 is unknown", arguments=["consume", "lines"])
+
 
 class Bucket(TieredCase):
     def setUp(self):
