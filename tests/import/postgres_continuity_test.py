@@ -128,6 +128,98 @@ class Copy(ImportCase):
         self.wait_for_rows(process, "u")
 
 
+class Marks(ImportCase):
+    """The import writes marks to the WAL: one when it starts, one before a copy, and one after each chunk."""
+
+    MARK = "FUNCTION public.pg_logical_emit_message(bool, text, text)"
+
+    def hold_marks(self):
+        """Makes mark n wait for advisory lock n. The session `gate` holds the first three."""
+        self.sql(f"""ALTER DATABASE shop SET search_path = public, pg_catalog;
+            ALTER DATABASE shop SET test.marks = 0;
+            CREATE {self.MARK} RETURNS pg_lsn LANGUAGE sql SET lock_timeout = 0 AS $$
+              SELECT set_config('test.marks', (current_setting('test.marks')::int + 1)::text, false);
+              SELECT pg_advisory_xact_lock(current_setting('test.marks')::int);
+              SELECT pg_catalog.pg_logical_emit_message($1, $2, $3) $$;
+            CREATE PROCEDURE await_waiter(kind text) LANGUAGE plpgsql AS 'BEGIN
+              WHILE NOT EXISTS (SELECT FROM pg_locks WHERE locktype = kind AND NOT granted) LOOP
+                PERFORM pg_sleep(0.005);
+              END LOOP; END'""")
+        self.gate = self.enterContext(subprocess.Popen(self.psql(), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                                       text=True))
+        self.addCleanup(self.gate.kill)
+        self.in_gate(f"SET statement_timeout = '{support.TIMEOUT}s'; SELECT pg_advisory_lock(generate_series(1, 3))")
+
+    def in_gate(self, statement):
+        print(f"{statement}; SELECT 'done';", file=self.gate.stdin, flush=True)
+        self.assertIn("done\n", self.gate.stdout, statement)
+
+    def await_mark(self):
+        self.in_gate("CALL await_waiter('advisory')")
+
+    def pass_mark(self, number):
+        """Returns when the mark is committed."""
+        self.await_mark()
+        self.in_gate(f"SELECT pg_advisory_unlock({number}); SELECT pg_advisory_lock({number})")
+
+    def start_import(self, *options, connection="shop"):
+        """Returns when the mark before the copy waits. The copy then no longer waits for open transactions."""
+        self.hold_marks()
+        process = self.start(*self.command("weir", "import", "shop", "--from-postgres", connection, *options))
+        self.pass_mark(1)
+        self.await_mark()
+        return process
+
+    def finish_import(self, process):
+        self.in_gate("SELECT pg_advisory_unlock_all()")
+        self.assertEqual(process.wait(support.TIMEOUT), 0, process.errors())
+
+    def test_no_ddl_comes_between_a_chunk_and_its_mark(self):
+        process = self.start_import()
+        self.pass_mark(2)
+        self.await_mark()
+        ddl = self.start(*self.psql(), "-c", "ALTER TABLE t ADD m int; UPDATE t SET m = 1")
+        support.wait_until(lambda: ddl.poll() is not None or self.sql(
+            "SELECT count(*) FROM pg_locks WHERE relation = 't'::regclass AND NOT granted") == "1")
+        self.finish_import(process)
+        self.assertEqual(ddl.wait(support.TIMEOUT), 0, ddl.errors())
+        self.assert_imports()
+        self.assertCountEqual([op for _, op, _ in self.events()], "ru" * 5)
+
+    def test_a_chunk_is_read_again_if_a_policy_came_between_its_snapshot_and_its_lock(self):
+        self.sql("CREATE ROLE reader LOGIN REPLICATION PASSWORD 'reader'; GRANT SELECT ON t TO reader;"
+                 "ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY everything ON t USING (true)")
+        process = self.start_import(connection="dbname=shop user=reader password=reader")
+        self.in_gate("BEGIN; CREATE POLICY few ON t AS RESTRICTIVE USING (id > 3)")
+        self.pass_mark(2)
+        self.in_gate("CALL await_waiter('relation'); COMMIT")
+        self.await_mark()
+        self.sql("ALTER ROLE reader BYPASSRLS")  # so the catalog gives no reason to refuse the table
+        self.finish_import(process)
+        self.assertEqual(self.rows(), self.source_rows())
+
+    def test_a_copied_insert_is_not_repeated_after_a_crash_of_the_server(self):
+        self.promote(self.own_server())
+        self.sql("ALTER TABLE t DROP CONSTRAINT t_pkey")
+        process = self.start_import("--follow")
+        # The copy has an insert that follows the last imported transaction, because no later mark arrives.
+        process.send_signal(signal.SIGSTOP)
+        self.pass_mark(2)
+        self.sql(f"CREATE OR REPLACE {self.MARK} RETURNS pg_lsn RETURN NULL::pg_lsn; INSERT INTO t VALUES (6, 6)")
+        process.send_signal(signal.SIGCONT)
+        self.wait_while_running(process, self.events)
+        # A new table in the position shows that the catalog was compared after the stream had passed the copy.
+        self.sql("BEGIN; CREATE TABLE u (n int); ALTER PUBLICATION weir ADD TABLE u; INSERT INTO u VALUES (1); COMMIT")
+        self.wait_while_running(process, lambda: "shop.public.u" in self.records("shop.imported")[-1]["value"])
+        process.kill()
+        process.wait()
+        self.server.stop()
+        self.server.start()
+        self.sql(f"DROP {self.MARK}")
+        self.run_import()
+        self.assertCountEqual([row for _, _, row in self.events()], self.source_rows())
+
+
 class LostHistory(ImportCase):
     def assert_needs_resync(self, cause):
         errors = self.run_import(code=1)
