@@ -29,7 +29,8 @@ class ProducerLoader {
   Result<LoadedProducers> run() {
     find_snapshots();
     // Below it every transaction index is to be trusted; each one that is not moves it down.
-    Offset limit = std::min(load_.trusted, load_.log_end);
+    // Only the snapshot before the first segment knows the producers of the deleted records.
+    const Offset limit = std::max(std::min(load_.trusted, load_.log_end), first_base());
     WEIR_TRY_ASSIGN(Offset from, choose(limit, true));
     if (load_.rebuild) {
       WEIR_TRY_ASSIGN(from, choose(first_base(), false));

@@ -300,5 +300,10 @@ TEST(ReplicaModel, SurvivesCrashesAtAnyOperation) {
   }
 }
 
+// With this seed, a power cut leaves the recovery point of a restart below the first segment.
+TEST(ReplicaModel, AnInterruptedRestartKeepsTheProducers) {
+  ReplicaModel(890).run(80);
+}
+
 }  // namespace
 }  // namespace weir::log::test
