@@ -1,5 +1,6 @@
 // Random members of both protocols in one group, with lost messages, refused appends, reloads and
-// changing topics. No partition may ever have two owners, and the group must converge.
+// changing topics. No partition may ever have two owners that can commit, and the group must
+// converge.
 #include "log/coordinator/group/assignors.h"
 #include "log/coordinator/group/group_migration.h"
 #include "log/coordinator/group/regex_subscriptions.h"
@@ -57,6 +58,7 @@ class Model {
   }
 
   std::size_t migrations = 0;
+  std::size_t fenced = 0;  // partitions that a lost response has withdrawn
 
  private:
   static GroupConfig config(Rng& rng) {
@@ -147,6 +149,30 @@ class Model {
       lose_partitions(client);
     } else {
       ASSERT_TRUE(code == 14 || code == 15 || code == 16 || code == 111) << answer.status.message;
+      if (answer.assignment && answer.epoch > client.epoch && client.told) {
+        expect_fenced_beyond(*answer.assignment, client);
+      }
+    }
+  }
+
+  // In the protocol, a partition that a member has yet to take looks like one that it has given up.
+  // If the response that withdraws it is lost, the member still reads it, but must not commit.
+  void expect_fenced_beyond(const PartitionSet& assigned, Client& client) {
+    PartitionSet withdrawn;
+    for (const TopicIdPartition& partition : *client.told) {
+      if (!assigned.contains(partition) && !client.owned.contains(partition)) {
+        withdrawn.insert(partition);
+      }
+    }
+    std::erase_if(*client.told, [&](const auto& one) { return withdrawn.contains(one); });
+    for (const TopicPartition& partition : with_topic_names(withdrawn, world_)) {
+      const PartitionOffset offset{partition, {}};
+      const GroupIdentity who{"g", client.epoch, client.id, client.instance};
+      EXPECT_EQ(world_.manager->commit(who, {&offset, 1}, false, world_.now),
+                GroupError::kStaleMemberEpoch);
+      EXPECT_EQ(world_.manager->commit(who, {&offset, 1}, true, world_.now),
+                GroupError::kIllegalGeneration);
+      ++fenced;
     }
   }
 
@@ -350,6 +376,12 @@ TEST(ConsumerGroupModel, NoPartitionHasTwoOwnersAndTheGroupConverges) {
     migrations += model.migrations;
   }
   EXPECT_GE(migrations, count - 1);
+}
+
+TEST(ConsumerGroupModel, AMemberCannotCommitAPartitionThatALostResponseHasWithdrawn) {
+  Model model(536'089'530);
+  model.run();
+  EXPECT_GT(model.fenced, 0U);
 }
 
 }  // namespace
