@@ -144,6 +144,7 @@ struct Execution {
 
   ControllerAnswer run(const protocol::ChangeSettingsCall& body) const {
     std::vector<MetadataRecord> wanted;
+    wanted.reserve(body.records.size());
     for (const protocol::Bytes& value : body.records) {
       Result<MetadataRecord> record = decode_metadata_record(value.data);
       if (!record.ok()) {

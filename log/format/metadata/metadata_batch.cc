@@ -15,6 +15,7 @@ Result<MetadataBatch> decode_metadata_batch(ByteView bytes) {
   RecordViews records;
   SharedBytes decompressed;
   WEIR_TRY(decode_records(batch.header, bytes, DecodeLimits{}, records, decompressed));
+  batch.records.reserve(records.size());
   for (const RecordView& record : records) {
     if (batch.header.is_control()) {
       WEIR_TRY(read_voters_record(record, batch.voters));

@@ -18,12 +18,13 @@ constexpr std::int8_t kUnfence = -1;
 
 template <class Message>
 std::string in_frame(const Message& message, std::int16_t version = 0) {
-  protocol::WireWriter out;
+  protocol::WireWriter out(version, Message::kInfo.is_flexible(version),
+                           protocol::WireMode::kRecord);
   out.write_varint(kFrameVersion);
   out.write_varint(static_cast<std::uint64_t>(Message::kInfo.key));
   out.write_varint(static_cast<std::uint64_t>(version));
-  out.write_raw(protocol::encode_record(message, version));
-  return out.to_string();
+  out.write(message);
+  return std::move(out).to_string();
 }
 
 std::string encode_one(const RegisterBrokerMetadataRecord& record) {
@@ -216,12 +217,12 @@ RemoveAccessControlEntryMetadataRecord from_message(
     const protocol::RemoveAccessControlEntryRecord& message) {
   return {message.id};
 }
-ScramMetadataRecord from_message(const protocol::UserScramCredentialRecord& message) {
-  return {message.name,
+ScramMetadataRecord from_message(protocol::UserScramCredentialRecord message) {
+  return {std::move(message.name),
           message.mechanism,
-          message.salt.data,
-          message.stored_key.data,
-          message.server_key.data,
+          std::move(message.salt.data),
+          std::move(message.stored_key.data),
+          std::move(message.server_key.data),
           message.iterations};
 }
 RemoveScramMetadataRecord from_message(const protocol::RemoveUserScramCredentialRecord& message) {
@@ -241,9 +242,8 @@ template <class Message, class... Others>
 Result<MetadataRecord> decode_one_of(std::uint32_t type, std::uint32_t version, ByteView body) {
   if (std::cmp_equal(type, Message::kInfo.key)) {
     const auto known = std::min(version, std::uint32_t{Message::kInfo.version_max});
-    if (const auto message =
-            protocol::decode_record<Message>(body, static_cast<std::int16_t>(known))) {
-      return MetadataRecord(from_message(*message));
+    if (auto message = protocol::decode_record<Message>(body, static_cast<std::int16_t>(known))) {
+      return MetadataRecord(from_message(*std::move(message)));
     }
     return Error(Errc::kCorrupt,
                  fmt::format("metadata record of type {} version {} is too short", type, version));

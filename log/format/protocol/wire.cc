@@ -17,6 +17,15 @@ std::string concatenated(const std::vector<SharedSlice>& slices) {
   return all;
 }
 
+// A long field would fill the buffer exactly, and the next field would copy it to a larger one.
+void append_with_room(std::string& buffer, ByteView field) {
+  constexpr std::size_t kRoomBytes = 128;
+  if (field.size() > buffer.capacity() - buffer.size()) {
+    buffer.reserve(std::max(buffer.size() + field.size() + kRoomBytes, 2 * buffer.capacity()));
+  }
+  buffer.append(field);
+}
+
 }  // namespace
 
 void Records::add(SharedSlice next) {
@@ -180,12 +189,12 @@ void WireWriter::write(const std::string& value) {
     WEIR_ASSERT(length <= INT16_MAX);
     write(static_cast<std::int16_t>(length));
   }
-  bytes_.append(value, 0, length);
+  append_with_room(bytes_, ByteView(value).substr(0, length));
 }
 
 void WireWriter::write(const Bytes& value) {
   write_length(static_cast<std::int64_t>(value.data.size()));
-  bytes_ += value.data;
+  append_with_room(bytes_, value.data);
 }
 
 void WireWriter::write(const Records& value) {
@@ -215,8 +224,12 @@ std::vector<SharedSlice> WireWriter::slices() const {
   return pieces;
 }
 
-std::string WireWriter::to_string() const {
+std::string WireWriter::to_string() const& {
   return records_.empty() ? bytes_ : concatenated(slices());
+}
+
+std::string WireWriter::to_string() && {
+  return records_.empty() ? std::move(bytes_) : concatenated(slices());
 }
 
 WireWriter& TaggedFieldWriter::add(std::uint32_t tag) {

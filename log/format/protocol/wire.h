@@ -197,7 +197,8 @@ class WireWriter {
   std::size_t size_bytes() const { return bytes_.size() + records_bytes_; }
   // The message in pieces, for a gathering write.
   std::vector<SharedSlice> slices() const;
-  std::string to_string() const;
+  std::string to_string() const&;
+  std::string to_string() &&;
 
   void write_raw(ByteView bytes) { bytes_.append(bytes); }
   void write_varint(std::uint64_t value);
@@ -284,7 +285,7 @@ template <class Message>
 std::string encode(const Message& message, std::int16_t version) {
   WireWriter out(version, Message::kInfo.is_flexible(version));
   out.write(message);
-  return out.to_string();
+  return std::move(out).to_string();
 }
 
 }  // namespace weir::log::protocol

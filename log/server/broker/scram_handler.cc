@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 
@@ -166,9 +167,10 @@ void ScramHandler::alter(const Request& request, Call& call) const {
   AsyncReply<protocol::AlterUserScramCredentialsResponse> reply(call);
   auto& results = reply.response().results;
   std::vector<MetadataRecord> records;
+  records.reserve(users.size());
   for (auto& [name, user] : users) {
     if (user.outcome.ok()) {
-      records.insert(records.end(), user.records.begin(), user.records.end());
+      std::ranges::move(user.records, std::back_inserter(records));
     }
     results.push_back({.user = std::string(name)});
     std::move(user.outcome).store_in(results.back());
