@@ -4,8 +4,11 @@
 
 #include <weir/runtime/rng.h>
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <optional>
 
@@ -56,9 +59,18 @@ inline std::optional<std::uint64_t> given_seed() {
   return given != nullptr ? std::optional(std::strtoull(given, nullptr, 10)) : std::nullopt;
 }
 
-// Fixed, so that a change decides whether CI passes. A full run draws a new one, short enough to type.
+// Fixed, so that a change decides whether CI passes. A full run draws one for each process, short
+// enough to type, and prints it.
 inline std::uint64_t seed_of_run() {
-  return given_seed().value_or(is_full_run() ? entropy_seed() % 1'000'000'000 : 1);
+  if (given_seed().has_value() || !is_full_run()) {
+    return given_seed().value_or(1);
+  }
+  static const std::uint64_t drawn = [] {
+    const std::uint64_t seed = entropy_seed() % 1'000'000'000;
+    fmt::print(stderr, "WEIR_TEST_SEED={}\n", seed);
+    return seed;
+  }();
+  return drawn;
 }
 
 }  // namespace weir::testing
