@@ -451,6 +451,8 @@ class RandomHistory : public World {
     if ((lost & 4U) != 0) {
       bucket.erase_object(cluster_key);
     }
+    // With the fixed seed, two starts in one millisecond would draw the same tokens.
+    clock.advance(std::chrono::milliseconds(1));
     start();
     if (finish([&] { return view()->check_log_start(); }).ok()) {
       EXPECT_EQ(view()->offsets().log_start, log_start_);
