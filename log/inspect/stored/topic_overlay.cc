@@ -2,10 +2,12 @@
 
 #include <weir/log/internal/topic_overlay.h>
 #include <weir/log/stored_log.h>
+#include <weir/runtime/clock.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <memory>
 #include <span>
@@ -229,22 +231,32 @@ class OverlaySource final : public RecordSource {
   }
   // Only `own` can get more, so a wait is its wait, except while `stored` is downloading.
   Result<std::vector<RecordBlock>> poll(Duration timeout) override {
+    const MonotonicTime start = system_clock().monotonic();
     std::vector<RecordBlock> blocks;
-    WEIR_TRY(poll_half(stored_, Duration::zero(), blocks));
-    const bool is_downloading = blocks.empty() && has_stored_backlog();
-    WEIR_TRY(
-        poll_half(own_, blocks.empty() && !is_downloading ? timeout : Duration::zero(), blocks));
-    if (blocks.empty() && is_downloading) {
-      WEIR_TRY(poll_half(stored_, std::min<Duration>(timeout, kDownloadWaitMax), blocks));
+    for (Duration left = timeout;;) {
+      WEIR_TRY(poll_half(stored_, Duration::zero(), blocks));
+      const bool is_downloading = blocks.empty() && has_stored_backlog();
+      WEIR_TRY(
+          poll_half(own_, blocks.empty() && !is_downloading ? left : Duration::zero(), blocks));
+      if (woken_.exchange(false) || !blocks.empty() || !is_downloading) {
+        return blocks;
+      }
+      WEIR_TRY(poll_half(stored_, std::min<Duration>(left, kDownloadWaitMax), blocks));
+      left = timeout - (system_clock().monotonic() - start);
+      if (!blocks.empty() || left <= Duration::zero()) {
+        return blocks;
+      }
     }
-    return blocks;
   }
   bool at_end(std::uint32_t assignment) const override {
     return assignment < places_.size() &&
            (places_[assignment].is_withheld ||
             places_[assignment].half->source->at_end(places_[assignment].inner));
   }
-  void wakeup() override { own_.source->wakeup(); }
+  void wakeup() override {
+    woken_ = true;
+    own_.source->wakeup();
+  }
 
  private:
   struct Half {
@@ -282,6 +294,7 @@ class OverlaySource final : public RecordSource {
   Half stored_;
   Half own_;
   std::vector<Place> places_;
+  std::atomic<bool> woken_ = false;
 };
 
 class OverlaySink final : public RecordSink {

@@ -200,6 +200,27 @@ TEST_F(StoredBucketLog, WaitsForAnOutageToEnd) {
   }
 }
 
+TEST_F(StoredBucketLog, WaitsBehindAnOverlayUntilRecordsOrAWakeupArrive) {
+  const auto log = open(kUrl);
+  weir::testing::MemoryBackend own(system_clock());
+  const auto overlay = read_topics_from(*log, {"t"}, own).value();
+  ASSERT_TRUE(log->report(name_).ok());
+  const auto is_down = std::make_shared<std::atomic<bool>>(true);
+  files_.set_fault([is_down](MemoryFileSystem::Operation /*operation*/, const std::string&) {
+    return *is_down ? Status(Error(Errc::kIo, "down")) : Status();
+  });
+  const auto source = overlay->make_source({}).value();
+  ASSERT_TRUE(source->assign({name_}).ok() && source->seek(0, Offset(0)).ok());
+  const weir::testing::CapturedLog captured;
+  while (captured.text().find("waiting for the bucket") == std::string::npos) {
+    ASSERT_TRUE(source->poll(std::chrono::milliseconds(5))->empty());
+  }
+  source->wakeup();
+  EXPECT_TRUE(source->poll(std::chrono::hours(1))->empty());
+  *is_down = false;  // the download is tried again only after a pause
+  EXPECT_FALSE(source->poll(std::chrono::hours(1))->empty());
+}
+
 TEST_F(StoredBucketLog, PollsWithoutWaitingForAHungBucket) {
   const auto log = open(kUrl);
   ASSERT_TRUE(log->report(name_).ok());
