@@ -109,6 +109,15 @@ WEIR_REPLACE(int, syncfs, int /*number*/) {
   return take_sync_time();
 }
 
+// Deleting a large folder can take minutes on a busy disk, and is progress although no thread waits.
+WEIR_REPLACE(int, unlinkat, int folder, const char* path, int flags) {
+  const int result = WEIR_REAL(unlinkat)(folder, path, flags);
+  if (result == 0) {
+    ++world().deletions;
+  }
+  return result;
+}
+
 WEIR_REPLACE(int, statvfs, const char* path, struct statvfs* out) {
   if (WEIR_REAL(statvfs)(path, out) != 0) {
     return -1;

@@ -168,7 +168,8 @@ class Supervisor {
 
   std::string check_progress() {
     const std::uint64_t switches = scheduler_.switches();
-    still_seconds_ = std::exchange(switches_, switches) == switches ? still_seconds_ + 1 : 0;
+    const std::uint64_t progress = switches + world_.deletions;
+    still_seconds_ = std::exchange(progress_, progress) == progress ? still_seconds_ + 1 : 0;
     if (switches > kSwitchesMax) {
       return "the run has too many thread switches; a thread may retry without waiting";
     }
@@ -189,7 +190,7 @@ class Supervisor {
   int signals_ = -1;
   int known_ = 0;
   std::map<int, int> ends_;  // by process, a descriptor that is readable once it has ended
-  std::uint64_t switches_ = 0;
+  std::uint64_t progress_ = 0;
   int still_seconds_ = 0;
 };
 

@@ -4,7 +4,9 @@
 #include "tests/simulation/virtual_time/scheduler.h"
 
 #include <array>
+#include <atomic>
 #include <climits>
+#include <cstdint>
 
 namespace weir::virtual_time {
 
@@ -20,6 +22,7 @@ struct World {
   int supervisor;
   Nanos sync_time_max;
   std::array<char, PATH_MAX> full_folder;  // no file below it can grow; empty: none
+  std::atomic<std::uint64_t> deletions;    // the supervisor reads it at any time
   Scheduler scheduler;
   Network network;
 };
