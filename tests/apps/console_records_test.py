@@ -240,7 +240,7 @@ class Tail(RecordsCase):
             self.start(*command)
             cursor = None
             for lines in (b"a\n", b"a\nb\n"):
-                self.client(address, "topic", "create", "t")
+                self.client(address, "topic", "create", "t", "--config", "retention.ms=-1")
                 self.client(address, "produce", "t", "--timestamp", "2026-03-01", stdin=lines)
                 if cursor:
                     self.assertEqual(self.follow(cursor, 1)[:2], (["a", "b"], ["recreated"]))

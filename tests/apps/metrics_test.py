@@ -109,6 +109,7 @@ class MetricsCase(http_test.HttpCase):
     @staticmethod
     def fill(weir):
         """Partition p of topic t has 2(p + 1) records from p minutes after MADE_AT. Group g has read one of each."""
+        weir("topic", "alter", "t", "--config", "retention.ms=-1")
         for partition in range(3):
             weir("produce", "t", "--partition", str(partition), "--timestamp", str(1000 * (MADE_AT + 60 * partition)),
                  stdin="x\n" * 2 * (partition + 1))
@@ -254,8 +255,7 @@ class Names(MetricsCase):
         bucket = pathlib.Path(self.folder, "bucket")
         bucket.mkdir()
         server = self.serve(f"weir.remote.url=file://{bucket}", "remote.log.manager.task.interval.ms=50")
-        self.weir("topic", "create", "t", "--partitions", "3", "--config", "remote.storage.enable=true",
-                  "--config", "retention.ms=-1")
+        self.weir("topic", "create", "t", "--partitions", "3", "--config", "remote.storage.enable=true")
         self.fill(self.weir_text)
         self.weir("topic", "delete-records", "t", "--partition", "2", "--before", "3")
         self.weir("produce", "t", "--acks", "1", stdin=b"x\n")

@@ -10,7 +10,8 @@ from browser import ENTER, MARKUP, BrowserCase
 class Records(BrowserCase):
     def setUp(self):
         super().setUp()
-        self.weir("topic", "create", "notes", "--config", f"message.timestamp.after.max.ms={2**63 - 1}")
+        self.weir("topic", "create", "notes", "--config", f"message.timestamp.after.max.ms={2**63 - 1}",
+                  "--config", "retention.ms=-1")
 
     def serve(self, *flags):
         return self.start("weir", "serve", "--listen", "0", "--console", *(flags or ["0"]))
