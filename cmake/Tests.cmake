@@ -11,6 +11,10 @@ function(weir_add_test)
            WORKING_DIRECTORY ${arg_WORKING_DIRECTORY})
   string(REGEX MATCH "^[^.]+" label ${arg_NAME})
   set_tests_properties(${arg_NAME} PROPERTIES LABELS ${label})
+  # The long repetitions exceed the usual timeouts. The call is deferred, because the caller sets those afterwards.
+  if("$ENV{WEIR_TEST_FULL}")
+    cmake_language(EVAL CODE "cmake_language(DEFER CALL set_tests_properties ${arg_NAME} PROPERTIES TIMEOUT 14400)")
+  endif()
 endfunction()
 
 # weir_test_header(TARGET HEADER LIBRARY...): a precompiled header for tests. clang also compiles its inline functions
