@@ -109,7 +109,7 @@ WEIR_REPLACE(int, syncfs, int /*number*/) {
   return take_sync_time();
 }
 
-// Deleting a large folder can take minutes on a busy disk, and is progress although no thread waits.
+// Deleting a large folder can take minutes on a busy disk. That is progress, but no thread switch.
 WEIR_REPLACE(int, unlinkat, int folder, const char* path, int flags) {
   const int result = WEIR_REAL(unlinkat)(folder, path, flags);
   if (result == 0) {
