@@ -179,7 +179,8 @@ class Scenarios(metrics_test.MetricsCase):
 
     def prepare_server(self):
         self.bucket = pathlib.Path(self.folder, "bucket")
-        self.bucket.mkdir()
+        pathlib.Path(self.folder, "objects").mkdir()
+        self.bucket.symlink_to("objects")
         self.weir("topic", "create", "damaged", "--config", "cleanup.policy=compact", "--config", "segment.bytes=100")
         for value in ("first", "second", "third"):
             self.weir_text("produce", "damaged", "--input-format", "json",
@@ -210,8 +211,9 @@ class Scenarios(metrics_test.MetricsCase):
         self.export_ended = time.time()
         self.until("Partitions A", "Not yet uploaded A")
         weir("topic", "alter", "hot", "--partitions", "3")
-        shutil.rmtree(self.bucket)
-        self.bucket.touch()
+        blocker = pathlib.Path(self.folder, "blocker")
+        blocker.touch()
+        blocker.replace(self.bucket)  # in one step, because the server is writing to the bucket
         with contextlib.closing(raw_client.RawClient(self.kafka)) as client:
             member = ""
 

@@ -1,4 +1,5 @@
 """Tiered storage of a standalone directory, as its users see it."""
+import glob
 import json
 import os
 import pathlib
@@ -15,6 +16,11 @@ import support
 
 TIERED = ["--config", "remote.storage.enable=true", "--config", "segment.bytes=8192",
           "--config", "local.retention.bytes=8192", "--config", "retention.ms=-1"]
+
+
+def objects_in(archive):
+    """Unlike Path.glob, this allows a running server to delete a folder during the search."""
+    return sorted(glob.glob("topics/*/*/*", root_dir=archive, include_hidden=True))
 
 
 class TieredCase(support.Case):
@@ -70,7 +76,7 @@ class SecondDisk(TieredCase):
 
         self.weir("topic", "delete", "lines")
         self.serve(f"file://{archive}")
-        support.wait_until(lambda: not list(archive.glob("topics/*/*/*")))
+        support.wait_until(lambda: not objects_in(archive))
 
     def test_an_older_copy_gets_the_added_partitions_and_reports_the_added_topics(self):
         archive, old = pathlib.Path(self.folder, "archive"), self.data + "-old"
@@ -103,9 +109,6 @@ class SecondDisk(TieredCase):
         archive = pathlib.Path(self.folder, "archive")
         archive.mkdir()
 
-        def objects():
-            return sorted(archive.glob("topics/*/*/*"))
-
         def stop(server):
             server.terminate()
             self.assertEqual(server.wait(support.TIMEOUT), 0)
@@ -117,7 +120,7 @@ class SecondDisk(TieredCase):
         original = self.data + "-renamed"
         os.rename(self.data, original)
         shutil.copytree(original, self.data)
-        before = objects()
+        before = objects_in(archive)
 
         server = self.serve(f"file://{archive}")
         support.wait_until(lambda: "belongs to another copy" in self.page("/health"))
@@ -127,7 +130,7 @@ class SecondDisk(TieredCase):
         server = self.serve(f"file://{archive}")
         support.wait_until(lambda: "belongs to another copy" in self.page("/health"))
         stop(server)
-        self.assertEqual(objects(), before)
+        self.assertEqual(objects_in(archive), before)
 
         copy, self.data = self.data, original
         server = self.serve(f"file://{archive}")
@@ -139,7 +142,7 @@ class SecondDisk(TieredCase):
         self.data = copy
         self.serve(f"file://{archive}")
         self.assertIn(b"now owns", self.weir("log", "take-over"))
-        support.wait_until(lambda: not objects())
+        support.wait_until(lambda: not objects_in(archive))
 
     def test_the_local_part_does_not_pass_for_the_whole_log(self):
         archive = pathlib.Path(self.folder, "archive")
