@@ -151,15 +151,14 @@ Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
 Status CheckedGroup::poll() {
   WEIR_TRY(group_->poll());
   redrives_.advance();
-  if (!unrecorded_.empty() && clock_.monotonic() >= next_record_) {
-    record_families();
-  }
+  commit_without_progress(unrecorded_families());
+  commit_without_progress(source_.paused_children());
   return {};
 }
 
 // A member that starts after a growth must know the earlier count and where the parents start, even
 // if they have had no record. In a single process, the growth itself is noticed early enough.
-void CheckedGroup::record_families() {
+std::vector<PartitionOffset> CheckedGroup::unrecorded_families() const {
   std::vector<PartitionOffset> offsets;
   for (const TopicPartition& lead : unrecorded_) {
     const bool is_urgent = log_.is_shared() || families_.layout(lead.topic).has_gated();
@@ -167,7 +166,12 @@ void CheckedGroup::record_families() {
       offsets.emplace_back(lead, *std::move(offset));
     }
   }
-  if (!offsets.empty() && group_->assured_time() > Duration::zero() && !commit(offsets).ok()) {
+  return offsets;
+}
+
+void CheckedGroup::commit_without_progress(std::span<const PartitionOffset> offsets) {
+  if (!offsets.empty() && clock_.monotonic() >= next_record_ &&
+      group_->assured_time() > Duration::zero() && !commit(offsets).ok()) {
     next_record_ = clock_.monotonic() + std::chrono::seconds(1);
   }
 }

@@ -64,7 +64,9 @@ class CheckedGroup final : public Group {
   // Adds the number of families to the metadata.
   Status note_families(const TopicPartition& partition, CommittedOffset& start,
                        Generations& generations);
-  void record_families();
+  std::vector<PartitionOffset> unrecorded_families() const;
+  // For commits that only change the metadata. After a failure, it does nothing for a second.
+  void commit_without_progress(std::span<const PartitionOffset> offsets);
 
   std::unique_ptr<Group> group_;
   Backend& log_;

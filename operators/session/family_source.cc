@@ -164,6 +164,7 @@ void FamilySource::note_offset(const TopicPartition& partition, const CommittedO
   if (const auto found = members_.find(partition);
       found != members_.end() && found->second.turns != nullptr) {
     found->second.turns->set_committed(partition.partition, offset.offset);
+    found->second.has_new_stamp = false;
   }
   if (const auto found = awaited_.find(partition);
       found != awaited_.end() && found->second <= offset.offset) {
@@ -202,6 +203,16 @@ std::vector<PartitionOffset> FamilySource::idle_children(
   return idle;
 }
 
+std::vector<PartitionOffset> FamilySource::paused_children() const {
+  std::vector<PartitionOffset> paused;
+  for (const Member* child : assigned_) {
+    if (child->has_new_stamp && shared_.host.stamps->is_ahead(child->name)) {
+      paused.emplace_back(child->name, offsets_.at(child->name).offset);
+    }
+  }
+  return paused;
+}
+
 bool FamilySource::awaits(const TopicPartition& partition, Offset position) const {
   const auto found = awaited_.find(partition);
   return found != awaited_.end() && found->second <= position;
@@ -236,17 +247,17 @@ void FamilySource::ask_gate(Member& child, MonotonicTime now) {
         lower.push_back(other->name.partition);
       }
     }
-    stamps->inherit_if_new(child.name, lower);
+    child.has_new_stamp |= stamps->inherit_if_new(child.name, lower);
   }
   child.cuts = std::move(cuts).value();
   child.is_gated = !child.cuts.empty();
   pass_on_stamps(child);
 }
 
-void FamilySource::pass_on_stamps(const Member& child) const {
+void FamilySource::pass_on_stamps(Member& child) const {
   if (LaneStamps* const stamps = shared_.host.stamps; stamps != nullptr) {
     for (const GrowthCut& cut : child.cuts) {
-      stamps->inherit(child.name, cut);
+      child.has_new_stamp |= stamps->inherit(child.name, cut);
     }
   }
 }

@@ -65,6 +65,9 @@ class FamilySource final : public RecordSource {
   // Children that have made no progress but belong in a commit of `offsets`: those without a commit,
   // which must not be taken for new ones later, and those whose stamp follows their parent's.
   std::vector<PartitionOffset> idle_children(std::span<const PartitionOffset> offsets) const;
+  // Children that are paused at a stamp that they have inherited since their last commit. The
+  // readers of the output wait for that stamp, and their family may have nothing else to commit.
+  std::vector<PartitionOffset> paused_children() const;
   bool is_waiting_for_commit() const { return !awaited_.empty(); }
   // Whether another partition waits for a commit that would reach `position`.
   bool awaits(const TopicPartition& partition, Offset position) const;
@@ -91,6 +94,7 @@ class FamilySource final : public RecordSource {
     bool is_paused = false;         // by the caller
     bool is_fetching = true;
     bool is_gated = false;
+    bool has_new_stamp = false;        // since its last commit
     std::vector<GrowthCut> cuts = {};  // while it is gated; empty if the gate has not answered
     std::string gate_error = {};
     std::deque<Held> held = {};
@@ -109,7 +113,7 @@ class FamilySource final : public RecordSource {
   void update_pause(Member& member);
   Offset finished(const Member& child, PartitionId ancestor) const;
   void ask_gate(Member& child, MonotonicTime now);
-  void pass_on_stamps(const Member& child) const;
+  void pass_on_stamps(Member& child) const;
   // Returns how long a poll may wait.
   Duration review(MonotonicTime now);
   std::string cause_of(const Member& member) const;

@@ -196,32 +196,34 @@ Stamp LaneStamps::Partition::last_below(Offset offset) const {
   return end == entries.begin() ? before : std::prev(end)->place.stamp;
 }
 
-void LaneStamps::inherit(const TopicPartition& child, const GrowthCut& cut) {
+bool LaneStamps::inherit(const TopicPartition& child, const GrowthCut& cut) {
   const MutexLock lock(mutex_);
   const auto heir = partitions_.find(child);
   const auto found = partitions_.find({child.topic, cut.parent});
   if (heir == partitions_.end() || found == partitions_.end()) {
-    return;
+    return false;
   }
   const Partition& parent = found->second;
   // Even from an empty parent it gets a stamp, so that a restart does not take it for a new child.
-  heir->second.before =
+  const Stamp highest =
       std::max({Stamp(), heir->second.before,
                 cut.offset == kNoOffset ? parent.last() : parent.last_below(cut.offset)});
+  return std::exchange(heir->second.before, highest) != highest;
 }
 
-void LaneStamps::inherit_if_new(const TopicPartition& child,
+bool LaneStamps::inherit_if_new(const TopicPartition& child,
                                 std::span<const PartitionId> ancestors) {
   const MutexLock lock(mutex_);
   const auto heir = partitions_.find(child);
   if (heir == partitions_.end() || heir->second.last() != kUnstamped) {
-    return;
+    return false;
   }
   for (const PartitionId ancestor : ancestors) {
     if (const auto found = partitions_.find({child.topic, ancestor}); found != partitions_.end()) {
       heir->second.before = std::max(heir->second.before, found->second.before);
     }
   }
+  return heir->second.before != kUnstamped;
 }
 
 void LaneStamps::place_redriven(const TopicPartition& redrive, Offset from,

@@ -54,10 +54,10 @@ class LaneStamps {
   std::string progress(const TopicPartition& partition, Offset offset);
 
   // Puts the records of a child, which is not fetched yet, after those that its ancestor has fetched
-  // below the cut. Call it after each poll.
-  void inherit(const TopicPartition& child, const GrowthCut& cut);
+  // below the cut. Call it after each poll. Returns whether the child's stamp has risen.
+  bool inherit(const TopicPartition& child, const GrowthCut& cut);
   // The same for a child that has no stamp yet, although its ancestors have passed their cuts.
-  void inherit_if_new(const TopicPartition& child, std::span<const PartitionId> ancestors);
+  bool inherit_if_new(const TopicPartition& child, std::span<const PartitionId> ancestors);
 
   // Puts the records of a redrive partition, from an offset on, before an offset of `input`.
   void place_redriven(const TopicPartition& redrive, Offset from, const TopicPartition& input,
@@ -67,6 +67,7 @@ class LaneStamps {
   std::vector<std::pair<Stamp, std::size_t>> take_output();
   // Partitions that have passed this stamp are not fetched (OutputBacklog).
   void set_limit(Stamp limit);
+  bool is_ahead(const TopicPartition& partition) const;
 
  private:
   class Source;
@@ -90,7 +91,6 @@ class LaneStamps {
   bool continue_at(const TopicPartition& partition, Offset offset);
   void start_at(const TopicPartition& partition, Offset offset, Stamp before);
   void add(const TopicPartition& partition, RecordBlock& block);
-  bool is_ahead(const TopicPartition& partition) const;
 
   Admin& admin_;
   const Options options_;

@@ -104,6 +104,13 @@ TEST(EqualResults, WhenAnInstanceRestartsAndStopsAtOnce) {
   EXPECT_EQ(check(with_tombstones(scenario), disturbances), "");
 }
 
+// The readers of the lanes wait for the stamp of an added partition, and its parent waits for them.
+TEST(EqualResults, WhenTheInputOfPausedLanesGrows) {
+  Scenario scenario = generate_scenario(238'873'209, kMidnight);
+  const Disturbances disturbances = Disturbances::draw(scenario);
+  EXPECT_EQ(check(with_tombstones(scenario), disturbances), "");
+}
+
 // A task must notice the new partitions of one input before it continues with the other. Few
 // generated scenarios join their inputs in a live run without a repartition.
 TEST(EqualResults, WhileJoinedInputsGrow) {
