@@ -71,6 +71,23 @@ class StoredBucketLog : public ::testing::Test {
     return segment_log_key(partition_.manifest(), partition_.manifest().segments[segment]);
   }
 
+  // The bucket fails until the result is set to false.
+  std::shared_ptr<std::atomic<bool>> begin_outage() {
+    auto is_down = std::make_shared<std::atomic<bool>>(true);
+    files_.set_fault([is_down](MemoryFileSystem::Operation /*operation*/, const std::string&) {
+      return *is_down ? Status(Error(Errc::kIo, "down")) : Status();
+    });
+    return is_down;
+  }
+
+  void poll_until_waiting(RecordSource& source) const {
+    ASSERT_TRUE(source.assign({name_}).ok() && source.seek(0, Offset(0)).ok());
+    const weir::testing::CapturedLog captured;
+    while (captured.text().find("waiting for the bucket") == std::string::npos) {
+      ASSERT_TRUE(source.poll(std::chrono::milliseconds(5))->empty());
+    }
+  }
+
   MemoryFileSystem files_;
   std::shared_ptr<ObjectStore> store_ = open_object_store(kUrl, {.files = &files_}).value();
   test::UploadedPartition partition_{*store_, "t"};
@@ -180,17 +197,10 @@ TEST_F(StoredBucketLog, WaitsForAnOutageToEnd) {
   const auto log = open(kUrl);
   const auto impatient = open(kUrl, {.outage_max = Duration::zero()});
   ASSERT_TRUE(log->report(name_).ok() && impatient->report(name_).ok());
-  const auto is_down = std::make_shared<std::atomic<bool>>(true);
-  files_.set_fault([is_down](MemoryFileSystem::Operation /*operation*/, const std::string&) {
-    return *is_down ? Status(Error(Errc::kIo, "down")) : Status();
-  });
+  const auto is_down = begin_outage();
   EXPECT_EQ(read_stored(*impatient, name_).status.error().code(), Errc::kUnavailable);
   const auto source = log->make_source({}).value();
-  ASSERT_TRUE(source->assign({name_}).ok() && source->seek(0, Offset(0)).ok());
-  const weir::testing::CapturedLog captured;
-  while (captured.text().find("waiting for the bucket") == std::string::npos) {
-    ASSERT_TRUE(source->poll(std::chrono::milliseconds(5))->empty());
-  }
+  ASSERT_NO_FATAL_FAILURE(poll_until_waiting(*source));
   EXPECT_FALSE(source->at_end(0));
   *is_down = false;
   while (source->position(0) == Offset(0)) {
@@ -205,16 +215,9 @@ TEST_F(StoredBucketLog, WaitsBehindAnOverlayUntilRecordsOrAWakeupArrive) {
   weir::testing::MemoryBackend own(system_clock());
   const auto overlay = read_topics_from(*log, {"t"}, own).value();
   ASSERT_TRUE(log->report(name_).ok());
-  const auto is_down = std::make_shared<std::atomic<bool>>(true);
-  files_.set_fault([is_down](MemoryFileSystem::Operation /*operation*/, const std::string&) {
-    return *is_down ? Status(Error(Errc::kIo, "down")) : Status();
-  });
+  const auto is_down = begin_outage();
   const auto source = overlay->make_source({}).value();
-  ASSERT_TRUE(source->assign({name_}).ok() && source->seek(0, Offset(0)).ok());
-  const weir::testing::CapturedLog captured;
-  while (captured.text().find("waiting for the bucket") == std::string::npos) {
-    ASSERT_TRUE(source->poll(std::chrono::milliseconds(5))->empty());
-  }
+  ASSERT_NO_FATAL_FAILURE(poll_until_waiting(*source));
   source->wakeup();
   EXPECT_TRUE(source->poll(std::chrono::hours(1))->empty());
   *is_down = false;  // the download is tried again only after a pause
