@@ -83,7 +83,8 @@ class JoinModel : public ::testing::TestWithParam<Text> {
     options_.statestore_cache_max_bytes = options_.store_hot_max_bytes = kCacheBytes;
     options_.commit_interval_ms = 20;
     for (const char* topic : {"left", "right", "out-inner", "out-left", "out-outer"}) {
-      EXPECT_TRUE(log_->admin().create_topic({topic, kPartitions, {}}).ok());
+      // The timestamps are in 1970, and a long run lasts until the first retention check.
+      EXPECT_TRUE(log_->admin().create_topic({topic, kPartitions, {{"retention.ms", "-1"}}}).ok());
     }
   }
 
