@@ -127,6 +127,9 @@ Status PartitionLoading::replay() {
     known_end = std::max(known_end, batch.header.next_offset());
     WEIR_TRY(append_missing(batch));
   }
+  if (!log_.folder_exists) {
+    return Status();  // nothing to sync, although the log may start above its recovery point
+  }
   if (kept_end > recovery_point_ && !memory_log() &&
       (kept_end > known_end || !options_.wal_tail->intact)) {
     // Appended and never acknowledged, or durable in its file alone.

@@ -68,6 +68,11 @@ TEST(SimulatedPowerCut, TheFirstBatchOfARestartedReplicaIsReplayed) {
   EXPECT_EQ(run_seed(6551).failure, "");
 }
 
+// With this seed, a new replica moves its log start, and loses power before its folder is durable.
+TEST(SimulatedPowerCut, ARestartedReplicaWithoutAFolderOpens) {
+  EXPECT_EQ(run_seed(5392).failure, "");
+}
+
 // With this seed, a coordinator with a full disk does not learn of a topic that was just created.
 TEST(SimulatedTransaction, ACoordinatorWithOutdatedMetadataOmitsNoMarker) {
   EXPECT_EQ(run_seed(6435).failure, "");
