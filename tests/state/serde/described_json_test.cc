@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cmath>
 #include <list>
 #include <unordered_map>
@@ -182,9 +183,12 @@ TEST(DescribedJson, ReadsAndWritesLikeNlohmannJson) {
 }
 
 // Compares with `document`, which nlohmann::json parsed from `bytes`.
-void expect_same_reading(const std::string& bytes, const nlohmann::json& document) {
+void expect_same_reading(const std::string& bytes, nlohmann::json document) {
   EXPECT_EQ(reread<nlohmann::json>(bytes), document.dump());
   if (const Result<Order> order = JsonSerde<Order>::read(bytes); order.ok()) {
+    // The last of two equal keys counts, as in an object. Of two pairs, nlohmann::json keeps the first.
+    auto& pairs = document.at("by_number").get_ref<nlohmann::json::array_t&>();
+    std::ranges::reverse(pairs);
     EXPECT_EQ(json_of(*order), nlohmann::json(document.get<PlainOrder>()).dump()) << bytes;
   }
 }
