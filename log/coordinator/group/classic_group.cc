@@ -4,6 +4,7 @@
 #include "log/coordinator/group/member_check.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/member_hosts.h>
 
 #include <algorithm>
 
@@ -232,6 +233,23 @@ GroupValue ClassicGroup::to_value(const std::map<std::string, std::string>& assi
     value.members.push_back(std::move(entry));
   }
   return value;
+}
+
+void ClassicGroup::note_record(const GroupValue& value) {
+  const bool has_attached = std::ranges::any_of(value.members, [](const GroupMemberValue& member) {
+    return member.client_host == weir::internal::kAttachedHost;
+  });
+  record_ = has_attached ? value : GroupValue();
+}
+
+std::optional<GroupValue> ClassicGroup::record_departure(const std::string& member_id) {
+  const auto member = std::ranges::find(record_.members, member_id, &GroupMemberValue::member_id);
+  if (member == record_.members.end() || member->instance_id ||
+      member->client_host != weir::internal::kAttachedHost) {
+    return std::nullopt;
+  }
+  member->client_host = weir::internal::kInProcessHost;
+  return record_;
 }
 
 }  // namespace weir::log

@@ -76,6 +76,11 @@ class ClassicGroup {
   std::vector<JoinedMember> joined_members() const;
   // With these assignments; a member without one gets none.
   GroupValue to_value(const std::map<std::string, std::string>& assignments) const;
+  // Notes the group's latest record.
+  void note_record(const GroupValue& value);
+  // That record, changed so that the next holder of the directory does not await this member.
+  // nullopt unless it is a dynamic, attached member there.
+  std::optional<GroupValue> record_departure(const std::string& member_id);
 
   const std::string id;
   GroupState state = GroupState::kEmpty;
@@ -93,6 +98,9 @@ class ClassicGroup {
   std::optional<GroupTimer> join_timer;
   std::optional<GroupTimer> sync_timer;
   std::optional<AppendId> assignment_append;  // of this generation, not durable yet
+
+ private:
+  GroupValue record_;  // empty unless it has an attached member
 };
 
 }  // namespace weir::log

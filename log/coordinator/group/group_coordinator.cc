@@ -237,6 +237,7 @@ void GroupCoordinator::load(const std::string& group_id, const GroupValue& value
                             GroupEffects& out) {
   unload(group_id, out);
   ClassicGroup& group = make(group_id, now.wall);
+  group.note_record(value);
   group.generation = value.generation;
   group.protocol_type = value.protocol_type;
   group.protocol = value.protocol.value_or("");

@@ -194,6 +194,7 @@ AppendId GroupCoordinator::append(ClassicGroup& group, GroupValue value,
                                   std::variant<std::monostate, AssignmentAppend, StaticAppend> then,
                                   GroupEffects& out) {
   const AppendId id = next_append_++;
+  group.note_record(value);
   appends_[id] = {group.id, groups_.at(group.id).incarnation, std::move(then)};
   out.emplace_back(AppendGroup{id, group.id, std::move(value)});
   return id;
@@ -210,6 +211,9 @@ void GroupCoordinator::appended(AppendId id, bool durable, GroupTime now, GroupE
     return;
   }
   ClassicGroup& group = *known->second.group;
+  if (!durable) {
+    group.note_record({});  // a departure must not store what was refused
+  }
   if (auto* assignment = std::get_if<AssignmentAppend>(&done.then)) {
     if (group.assignment_append == id) {
       group.assignment_append.reset();
@@ -299,6 +303,10 @@ void GroupCoordinator::drop_member(ClassicGroup& group, const std::string& membe
     out.emplace_back(AnswerSync{*member.sync, {GroupError::kUnknownMemberId, {}, {}, {}}});
   }
   disarm(member.session);
+  // The holder of a directory may exit before the next generation is stored, often with this member.
+  if (std::optional<GroupValue> record = group.record_departure(member_id)) {
+    append(group, *std::move(record), {}, out);
+  }
   group.remove(member_id);
   out.emplace_back(GroupNote{GroupNote::Kind::kMemberRemoved, group.id, group.generation, member_id,
                              why, group.members.size()});

@@ -642,6 +642,39 @@ TEST(GroupLoad, GoesOnWhereTheRecordSays) {
   EXPECT_EQ(w.snapshot().members.size(), 0U) << "sessions begin anew with the loading";
 }
 
+TEST(GroupLoad, TheRecordShowsWhichAttachedMembersHaveLeft) {
+  GroupWorld w;
+  w.stable(5);
+  std::vector<GroupMemberValue> members = w.stored.at("g").members;
+  for (std::size_t i = 0; i < 4; ++i) {
+    members[i].client_host = "/attached";
+  }
+  members[2].instance_id = "static";
+  w.stored.at("g").members = members;
+  w.restart();
+  const auto hosts = [&w] {
+    std::vector<std::string> all;
+    for (const GroupMemberValue& member : w.stored.at("g").members) {
+      all.push_back(member.client_host);
+    }
+    return all;
+  };
+  const std::int32_t generation = w.stored.at("g").generation;
+
+  w.history.clear();
+  ASSERT_EQ(w.leave(members[2].member_id, "static"), GroupError::kNone);
+  ASSERT_EQ(w.leave(members[4].member_id), GroupError::kNone);
+  EXPECT_TRUE(w.history.empty());
+  ASSERT_EQ(w.leave(members[0].member_id), GroupError::kNone);
+  EXPECT_THAT(hosts(), ElementsAre("/in-process", "/attached", "/attached", "/attached", "/h"));
+
+  w.join(GroupWorld::consumer(members[3].member_id));
+  w.advance(3'000);  // the second member has not reconnected
+  EXPECT_THAT(hosts(), ElementsAre("/in-process", "/in-process", "/attached", "/attached", "/h"));
+  EXPECT_EQ(w.stored.at("g").generation, generation);
+  EXPECT_EQ(w.stored.at("g").members[3].assignment, members[3].assignment);
+}
+
 TEST(GroupLoad, UnloadingAnswersWhoIsParked) {
   GroupWorld w;
   const auto ids = w.joined(2);
