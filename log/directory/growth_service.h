@@ -20,6 +20,7 @@ class GrowthService {
   // Advances each growth that is ready. Returns the time until the next call, which is also due
   // when a topic changes. A failure is logged and retried.
   Duration step();
+  bool is_growing() const { return !growing_topics().empty(); }
 
   enum class Topics { kAll, kUnwritten };  // kUnwritten: this process has appended nothing to them
   // Completes the growths in progress without waiting for producers.

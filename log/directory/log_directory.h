@@ -62,6 +62,7 @@ class LogDirectory {
   Status grow_topic(const std::string& name, std::int32_t partitions, OrderedGrowth ordered);
   // See GrowthService.
   Duration growth_step() { return growth_.step(); }
+  bool is_growing() const { return growth_.is_growing(); }
   Status finish_growth(GrowthService::Topics which) { return growth_.finish(which); }
   // See plan_growth_adoption().
   Status adopt_growth(const std::string& name, std::int32_t partitions, const TopicConfig& config) {

@@ -3,13 +3,32 @@
 #include "log/client/embedded/embedded_admin.h"
 #include "log/directory/directory_coordinators.h"
 
+#include <chrono>
+#include <thread>
+
 namespace weir::log {
+namespace {
+
+LogDirectory& directory_of(EmbeddedLog& log) {
+  return static_cast<EmbeddedAdmin&>(log.admin()).directory();
+}
+
+// Tasks that use time wait for a growth, and each successor would first wait for the producers again.
+void await_growth(const LogDirectory& directory) {
+  constexpr Duration kWaitMax = std::chrono::seconds(5);
+  for (Duration waited{}; waited < kWaitMax && directory.is_growing();
+       waited += kGrowthPollInterval) {
+    std::this_thread::sleep_for(kGrowthPollInterval);
+  }
+}
+
+}  // namespace
 
 Result<std::unique_ptr<HeldLog>> HeldLog::hold(const std::string& path,
                                                const SharedLogOptions& options, Role role) {
   WEIR_TRY_ASSIGN(auto log, EmbeddedLog::open(path, options.log));
   if (role == Role::kSuccessor) {
-    static_cast<EmbeddedAdmin&>(log->admin()).directory().coordinators().members().await_attached();
+    directory_of(*log).coordinators().members().await_attached();
   }
   Result<std::unique_ptr<Server>> server = Server::start(*log, options.server);
   if (!server.ok()) {
@@ -26,6 +45,10 @@ Status HeldLog::with_server(const std::function<Status(const Server&)>& use) {
 
 Status HeldLog::close() {
   WEIR_TRY(check_attended());
+  const bool is_serving = with_server([](const Server&) { return Status(); }).ok();
+  if (is_serving) {
+    await_growth(directory_of(*log_));
+  }
   const MutexLock lock(mutex_);
   server_.reset();
   return log_->close();
