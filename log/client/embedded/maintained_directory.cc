@@ -6,6 +6,7 @@
 #include "log/storage/partition/default_settings.h"
 
 #include <weir/runtime/internal/host_process.h>
+#include <weir/runtime/internal/lock_probe.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
@@ -153,6 +154,11 @@ void MaintainedDirectory::finish_growth(GrowthService::Topics which) {
 
 void MaintainedDirectory::start(bool has_coordinators) {
   if (has_coordinators) {
+    // A holder that restarts at once can get the directory before the processes that were attached.
+    if (weir::internal::is_file_locked(*options_.files, directory_->layout().meta_properties)
+            .value_or(false)) {
+      directory_->coordinators().members().await_attached();
+    }
     // What was decided before a crash is ended before anybody reads. Whoever needs transactions
     // tries again and learns why.
     if (Status started = directory_->transactions().start(); !started.ok()) {
