@@ -129,6 +129,7 @@ bool Supervisor::request_rebalance() {
     return false;
   }
   ++wanted_;
+  stop_.hand_over_until = {};  // see request_stop()
   settle();
   return true;
 }
@@ -159,6 +160,10 @@ void Supervisor::request_stop(bool abort, MonotonicTime deadline, MonotonicTime 
   stop_.aborts = stop_.aborts || abort;
   stop_.deadline = deadline;
   stop_.tasks_at = deadline - std::min<Duration>((deadline - now) / 2, kTasksStopTime);
+  // The threads give up their tasks for a new assignment, and none is made during a stop.
+  if (assigned_ != wanted_) {
+    stop_.hand_over_until = {};
+  }
 }
 
 void Supervisor::hand_over_until(MonotonicTime until, MonotonicTime now) {

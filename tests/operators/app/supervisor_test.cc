@@ -56,6 +56,22 @@ TEST(Supervisor, TasksOutlastTheLanesAndTheHandOver) {
   EXPECT_TRUE(supervisor.directive(0, 1, kStart + seconds(10)).stop);
 }
 
+TEST(Supervisor, ThreadsThatAwaitAnAssignmentHaveNothingToHandOver) {
+  for (const bool is_stop_first : {false, true}) {
+    Supervisor supervisor = running_supervisor();
+    if (!is_stop_first) {
+      supervisor.request_rebalance();
+    }
+    supervisor.hand_over_until(kStart + seconds(5), kStart);
+    supervisor.request_stop(false, kStart + seconds(100), kStart);
+    supervisor.stopped(1, {});
+    EXPECT_EQ(supervisor.request_rebalance(), is_stop_first);
+
+    supervisor.hand_over_until(kStart + seconds(6), kStart + seconds(1));
+    EXPECT_TRUE(supervisor.directive(0, 1, kStart + seconds(1)).stop) << is_stop_first;
+  }
+}
+
 TEST(Supervisor, AHandOverLeavesTimeForTheLastCommit) {
   Supervisor supervisor = running_supervisor();
   supervisor.hand_over_until(MonotonicTime::max(), kStart);
