@@ -5,6 +5,7 @@
 #include <weir/runtime/testing/memory_backend.h>
 #include <weir/runtime/thread_annotations.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <stdexcept>
 

@@ -4,6 +4,8 @@
 #include <weir/log/lag.h>
 #include <weir/log/producer.h>
 
+#include <algorithm>
+
 namespace weir::backend_test {
 
 // Transactions, groups of several members and topic limits, which MemoryBackend does not have.

@@ -3,6 +3,7 @@
 #include <weir/log/consumer.h>
 #include <weir/log/sender.h>
 
+#include <algorithm>
 #include <thread>
 
 namespace weir::backend_test {

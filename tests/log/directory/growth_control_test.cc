@@ -3,6 +3,7 @@
 #include "log/directory/growth_rules.h"
 #include "log/directory/topic_rules.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 namespace weir::log::growth_control_test {

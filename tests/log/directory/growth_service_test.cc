@@ -3,6 +3,7 @@
 
 #include <weir/log/bucket_takeover.h>
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 namespace weir::log::growth_service_test {

@@ -3,6 +3,8 @@
 #include "tests/support/captured_log.h"
 #include "tests/support/size_of_run.h"
 
+#include <gmock/gmock.h>
+
 #include <atomic>
 #include <thread>
 

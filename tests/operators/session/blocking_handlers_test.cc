@@ -3,6 +3,7 @@
 #include "tests/support/log_fixture.h"
 #include "tests/support/succeeds.h"
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 

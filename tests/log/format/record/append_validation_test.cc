@@ -5,6 +5,8 @@
 
 #include <weir/runtime/endian.h>
 
+#include <gmock/gmock.h>
+
 #include <map>
 #include <optional>
 

@@ -6,6 +6,8 @@
 
 #include <weir/runtime/endian.h>
 
+#include <gmock/gmock.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <map>

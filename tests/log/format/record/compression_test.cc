@@ -3,6 +3,8 @@
 #include "log/format/record/lz4_frame.h"
 #include "tests/log/format/record/fixtures.h"
 
+#include <gmock/gmock.h>
+
 #include <map>
 #include <zlib.h>
 #include <zstd.h>

@@ -2,6 +2,8 @@
 
 #include "tests/log/format/record/fixtures.h"
 
+#include <gmock/gmock.h>
+
 namespace weir::log::control_record_test {
 namespace {
 
