@@ -2,9 +2,9 @@
 
 #include "log/client/embedded/embedded_admin.h"
 #include "log/directory/directory_coordinators.h"
+#include "log/storage/partition/notifier.h"
 
 #include <chrono>
-#include <thread>
 
 namespace weir::log {
 namespace {
@@ -16,9 +16,10 @@ LogDirectory& directory_of(EmbeddedLog& log) {
 // Tasks that use time wait for a growth, and each successor would first wait for the producers again.
 void await_growth(const LogDirectory& directory) {
   constexpr Duration kWaitMax = std::chrono::seconds(5);
+  Notifier pause;
   for (Duration waited{}; waited < kWaitMax && directory.is_growing();
        waited += kGrowthPollInterval) {
-    std::this_thread::sleep_for(kGrowthPollInterval);
+    pause.wait(0, kGrowthPollInterval);
   }
 }
 
