@@ -1,4 +1,5 @@
 """The library in a process that forks, exits, throws and closes descriptors (docs/reference/embedding.md)."""
+import fcntl
 import os
 import shutil
 import signal
@@ -54,6 +55,16 @@ class Children(HostCase):
         with self.assertRaises(ConnectionRefusedError):
             socket.create_connection(tuple(http.split(":"))).close()
         self.assertEqual(self.host("count", kafka), ["count 1"])
+
+    def test_a_child_does_not_count_as_an_attached_process(self):
+        host = self.start("outlived-by-child", "attached")
+        self.assertEqual(host.stdout.readline(), "running\n")
+        host.stdout.readline()  # from the child
+        with open(os.path.join(self.data, "meta.properties"), "r+b") as marked:
+            self.assertRaises(BlockingIOError, fcntl.lockf, marked, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            host.kill()
+            host.wait()
+            fcntl.lockf(marked, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
     def test_a_child_before_its_exec_keeps_no_lock_that_the_parent_released(self):
         self.assertEqual(self.start("outlived-by-child", "closed").wait(), 0)

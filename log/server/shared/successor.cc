@@ -5,8 +5,6 @@
 #include <weir/log/internal/remote_waits.h>
 #include <weir/runtime/logger.h>
 
-#include <fcntl.h>
-
 namespace weir::log {
 namespace {
 
@@ -16,23 +14,12 @@ Result<std::string> identity_of(const std::string& path) {
   return read_file(posix_file_system(), DirectoryLayout(path).meta_properties);
 }
 
-// A read lock that tells a process which opens the directory that this one will reconnect. The result
-// is not open where the system has no such locks.
-Descriptor mark_presence(const std::string& path) {
-  Descriptor file(::open(DirectoryLayout(path).meta_properties.c_str(), O_RDONLY | O_CLOEXEC));
-  struct flock whole{};
-  whole.l_type = F_RDLCK;
-  whole.l_whence = SEEK_SET;
-  return ::fcntl(file.get(), F_OFD_SETLK, &whole) == 0 ? std::move(file) : Descriptor();
-}
-
 }  // namespace
 
 Result<std::unique_ptr<Successor>> Successor::watch(const std::string& path,
                                                     const SharedLogOptions& options) {
   WEIR_TRY_ASSIGN(std::string identity, identity_of(path));
-  std::unique_ptr<Successor> successor(
-      new Successor(path, options, std::move(identity), mark_presence(path)));
+  std::unique_ptr<Successor> successor(new Successor(path, options, std::move(identity)));
   successor->schedule();
   return successor;
 }
@@ -86,7 +73,7 @@ void Successor::collect_metrics(std::vector<MetricSample>& samples) {
 Status Successor::close() {
   const MutexLock lock(mutex_);
   is_closed_ = true;
-  presence_ = Descriptor();
+  presence_.reset();
   const ExpectedSilence shutdown;
   return held_ != nullptr ? std::exchange(held_, nullptr)->close() : Status();
 }

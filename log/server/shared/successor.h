@@ -1,9 +1,11 @@
 #pragma once
 
-#include "log/server/security/descriptor.h"
 #include "log/server/shared/held_log.h"
+#include "log/server/shared/presence_lock.h"
 
 #include <weir/runtime/executor.h>
+
+#include <optional>
 
 namespace weir::log {
 
@@ -22,11 +24,11 @@ class Successor {
   void collect_metrics(std::vector<MetricSample>& samples);
 
  private:
-  Successor(std::string path, SharedLogOptions options, std::string identity, Descriptor presence)
+  Successor(std::string path, SharedLogOptions options, std::string identity)
       : path_(std::move(path)),
         options_(std::move(options)),
         identity_(std::move(identity)),
-        presence_(std::move(presence)) {}
+        presence_(std::in_place, path_) {}
   void schedule();
   void attempt();
 
@@ -35,7 +37,7 @@ class Successor {
   const std::string identity_;  // the text of meta.properties
   Mutex mutex_;                 // held during a takeover, so that close() waits for it
   bool is_closed_ WEIR_GUARDED_BY(mutex_) = false;
-  Descriptor presence_ WEIR_GUARDED_BY(mutex_);
+  std::optional<PresenceLock> presence_ WEIR_GUARDED_BY(mutex_);
   std::unique_ptr<HeldLog> held_ WEIR_GUARDED_BY(mutex_);
   std::unique_ptr<Executor> executor_ = make_asio_executor(1);
 };

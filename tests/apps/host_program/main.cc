@@ -236,15 +236,19 @@ Status two_applications(const std::string& /*variant*/) {
 
 // The child lives until its standard input is closed.
 Status outlived_by_child(const std::string& variant) {
+  if (variant == "attached") {
+    WEIR_TRY_ASSIGN(static const auto holder, log::SharedLog::open(g_data));
+  }
+  const bool is_killed = variant != "closed";
   WEIR_TRY(open_all(kOwnHost));
   const std::string addresses = g_log->addresses().at(0) + " " + g_http->address();
   // _Fork() runs no handlers, like posix_spawn() before its exec.
-  if ((variant == "killed" ? ::fork() : ::_Fork()) == 0) {
+  if ((is_killed ? ::fork() : ::_Fork()) == 0) {
     say(addresses);
     char byte = 0;
     ::_exit(static_cast<int>(::read(STDIN_FILENO, &byte, 1)));
   }
-  if (variant == "killed") {
+  if (is_killed) {
     wait_for_signal();
   }
   WEIR_TRY(g_app->stop(kPatience));
