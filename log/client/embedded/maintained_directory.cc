@@ -154,15 +154,16 @@ void MaintainedDirectory::finish_growth(GrowthService::Topics which) {
 
 void MaintainedDirectory::start(bool has_coordinators) {
   if (has_coordinators) {
-    // A holder that restarts at once can get the directory before the processes that were attached.
-    if (weir::internal::is_file_locked(*options_.files, directory_->layout().meta_properties)
-            .value_or(false)) {
-      directory_->coordinators().members().await_attached();
-    }
     // What was decided before a crash is ended before anybody reads. Whoever needs transactions
     // tries again and learns why.
     if (Status started = directory_->transactions().start(); !started.ok()) {
       WEIR_ERROR("transactions are unavailable error=\"{}\"", started.error().to_string());
+    }
+    // A holder that restarts at once can get the directory before the processes that were attached.
+    // Their time to reconnect begins after the recovery, which can be long.
+    if (weir::internal::is_file_locked(*options_.files, directory_->layout().meta_properties)
+            .value_or(false)) {
+      directory_->coordinators().members().await_attached();
     }
   }
   if (!options_.background) {
