@@ -290,20 +290,37 @@ void TaskMembership::on_assigned(std::span<const TopicPartition> partitions) {
       leads_.insert(partition);
     }
   }
+  assigned_generation_ = group_->metadata().generation;
   unsettle();
 }
 
+// A static member that gives up partitions without a new generation is about to get a new member id.
+bool TaskMembership::is_being_replaced() const {
+  const GroupMetadata member = group_->metadata();
+  return !member.instance_id.empty() && member.generation == assigned_generation_;
+}
+
 // Among members that make claims, a lead partition moves without its task.
-void TaskMembership::on_revoked(std::span<const TopicPartition> partitions) {
-  if (is_joined_ && (!describe().ok() || follows_group_ || !core_.peers().has_rivals())) {
+void TaskMembership::revoke_tasks(std::span<const TopicPartition> leads) {
+  if (is_being_replaced()) {
+    callbacks_.revoked(owned_);
+    owned_.clear();
+    callbacks_.replaced();
+  } else if (!describe().ok() || follows_group_ || !core_.peers().has_rivals()) {
     std::set<TaskId> tasks;
     for (const TaskSpec& spec : candidates_) {
-      if (std::ranges::count(partitions, spec.lead) > 0) {
+      if (std::ranges::count(leads, spec.lead) > 0) {
         tasks.insert(spec.id);
       }
     }
     callbacks_.revoked(tasks);
     std::erase_if(owned_, [&](const TaskId& id) { return tasks.contains(id); });
+  }
+}
+
+void TaskMembership::on_revoked(std::span<const TopicPartition> partitions) {
+  if (is_joined_) {
+    revoke_tasks(partitions);
   }
   for (const TopicPartition& partition : partitions) {
     leads_.erase(partition);

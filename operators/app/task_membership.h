@@ -21,6 +21,7 @@ class TaskMembership final : private GroupListener {
   struct Callbacks {
     std::function<void(const std::set<TaskId>&)> revoked;  // commit and close these tasks
     std::function<void()> lost;                            // close all tasks without a commit
+    std::function<void()> replaced;                        // it continues under a new member id
   };
 
   TaskMembership(AppCore& core, std::size_t thread, Callbacks callbacks)
@@ -64,6 +65,8 @@ class TaskMembership final : private GroupListener {
   void set_member_id(const std::string& member_id);
   std::set<TaskId> led_tasks() const;
   void follow_claims();
+  bool is_being_replaced() const;
+  void revoke_tasks(std::span<const TopicPartition> leads);
   void lose_tasks();
   std::string obstacle(const GroupView& view);
   bool is_gone(const TopicPartition& partition) const;
@@ -75,7 +78,8 @@ class TaskMembership final : private GroupListener {
   std::unique_ptr<Group> group_;
   std::string role_;  // of group_
   std::vector<TaskSpec> candidates_;
-  std::set<TopicPartition> leads_;  // that the group has assigned to it
+  std::set<TopicPartition> leads_;         // that the group has assigned to it
+  std::int32_t assigned_generation_ = -1;  // of its last assignment
   std::set<TaskId> owned_;
   std::set<TaskId> deleted_;         // candidates whose lead topic is gone
   std::string member_id_;            // under which it owns them

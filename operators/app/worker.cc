@@ -71,7 +71,8 @@ Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
                            handle(std::move(revoked).error());
                          }
                        },
-                   .lost = [this] { lose_tasks(); }}),
+                   .lost = [this] { lose_tasks(); },
+                   .replaced = [this] { was_fenced_ = true; }}),
       tasks_(core, registry, sampler_),
       inputs_(core),
       pacer_(pacer_options(core.options())),
