@@ -60,7 +60,7 @@ class Children(HostCase):
         host = self.start("outlived-by-child", "attached")
         self.assertEqual(host.stdout.readline(), "running\n")
         host.stdout.readline()  # from the child
-        with open(os.path.join(self.data, "meta.properties"), "r+b") as marked:
+        with open(os.path.join(self.data, "log", "meta.properties"), "r+b") as marked:
             self.assertRaises(BlockingIOError, fcntl.lockf, marked, fcntl.LOCK_EX | fcntl.LOCK_NB)
             host.kill()
             host.wait()

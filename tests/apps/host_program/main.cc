@@ -236,12 +236,14 @@ Status two_applications(const std::string& /*variant*/) {
 
 // The child lives until its standard input is closed.
 Status outlived_by_child(const std::string& variant) {
-  if (variant == "attached") {
+  const bool is_attached = variant == "attached";
+  const bool is_killed = variant != "closed";
+  if (is_attached) {
     WEIR_TRY_ASSIGN(static const auto holder, log::SharedLog::open(g_data));
   }
-  const bool is_killed = variant != "closed";
-  WEIR_TRY(open_all(kOwnHost));
-  const std::string addresses = g_log->addresses().at(0) + " " + g_http->address();
+  WEIR_TRY(open_all(is_attached ? "" : kOwnHost));
+  const std::string addresses =
+      is_attached ? "" : g_log->addresses().at(0) + " " + g_http->address();
   // _Fork() runs no handlers, like posix_spawn() before its exec.
   if ((is_killed ? ::fork() : ::_Fork()) == 0) {
     say(addresses);
