@@ -86,8 +86,9 @@ void NodeLifecycle::note_progress() {
       const MonotonicTime as_controller = quorum_.leader() == context_.id()
                                               ? quorum_.leads_until() + (config.session_timeout / 4)
                                               : MonotonicTime::max();
-      context_.lease->assure_until(
-          std::min(last_progress_ + config.session_timeout, as_controller));
+      // The session counts from the last heartbeat, which can precede this progress.
+      context_.lease->assure_until(std::min(
+          last_progress_ + config.session_timeout - config.heartbeat_interval, as_controller));
     }
   }
 }

@@ -209,21 +209,38 @@ bool EpochView::is_cut_off() const {
   return count_reachable(enough) < enough;
 }
 
-bool EpochView::may_be_deposed() const {
-  const MonotonicTime now = node_.clock.monotonic();
-  const MonotonicTime assured_until = node_.lease->assured_until();
-  if (now <= assured_until) {
-    return false;
-  }
-  // The followers need a moment to learn of a new leader.
-  const MonotonicTime since =
-      std::max(assured_until + (node_.session_timeout / 4), now - node_.session_timeout);
+void EpochView::note_followed(NodeId follower, MonotonicTime at) {
   const MutexLock lock(isr_mutex_);
-  const auto silent = static_cast<std::size_t>(std::ranges::count_if(
-      in_sync_followers_,
-      [&](const InSync& follower) { return node_.peers->state(follower.id).last_heard < since; }));
-  // A follower that still fetches may be cut off together with this node.
-  return silent > 0 && silent >= std::min<std::size_t>(min_isr_, in_sync_followers_.size());
+  followed_at_[follower] = at;
+}
+
+Leadership EpochView::leadership_at(MonotonicTime time) const {
+  const MonotonicTime now = node_.clock.monotonic();
+  if (has_ended_) {
+    return Leadership::kInDoubt;
+  }
+  if (now <= node_.lease->assured_until()) {
+    return Leadership::kConfirmed;
+  }
+  const MutexLock lock(isr_mutex_);
+  std::size_t unconfirmed = 0;
+  std::size_t silent = 0;
+  for (const InSync& follower : in_sync_followers_) {
+    const auto followed = followed_at_.find(follower.id);
+    if (followed == followed_at_.end() || followed->second < time) {
+      ++unconfirmed;
+      if (std::min(time, node_.peers->state(follower.id).last_heard) <
+          now - node_.session_timeout) {
+        ++silent;
+      }
+    }
+  }
+  // So many could commit without this node. A follower that still fetches may be cut off with it.
+  const std::size_t enough = std::min(min_isr_, in_sync_followers_.size());
+  if (unconfirmed == 0 || unconfirmed < enough) {
+    return Leadership::kConfirmed;
+  }
+  return silent < enough ? Leadership::kUnconfirmed : Leadership::kInDoubt;
 }
 
 // Without a controller the ISR cannot shrink, so its size alone does not show that a write can be

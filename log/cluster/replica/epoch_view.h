@@ -8,6 +8,7 @@
 #include "log/storage/partition/replica_log.h"
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -46,6 +47,8 @@ class EpochView final : public ReplicaView {
   // Re-arms the report to the ChangeQueue. Returns where damage was met since the last call.
   std::optional<Offset> take_change();
 
+  // On a leader: the follower was still in this epoch at that time, or later.
+  void note_followed(NodeId follower, MonotonicTime at);
   void report_damage(Offset offset);
   // Whether an append has failed with kNoSpace since the last call.
   bool take_no_space() { return has_no_space_.exchange(false); }
@@ -58,7 +61,7 @@ class EpochView final : public ReplicaView {
   bool is_leader() const override { return role_ == Role::kLeader; }
   bool has_other_replicas() const override { return !is_leader() || has_followers_; }
   bool is_cut_off() const override;
-  bool may_be_deposed() const override;
+  Leadership leadership_at(MonotonicTime time) const override;
   bool has_current_high_watermark() const override;
   std::int32_t preferred_read_replica(const std::string& rack, Offset offset) const override;
 
@@ -126,6 +129,7 @@ class EpochView final : public ReplicaView {
 
   mutable Mutex isr_mutex_;
   std::vector<InSync> in_sync_followers_ WEIR_GUARDED_BY(isr_mutex_);
+  std::map<NodeId, MonotonicTime> followed_at_ WEIR_GUARDED_BY(isr_mutex_);
   std::size_t min_isr_ WEIR_GUARDED_BY(isr_mutex_) = 1;
 
   Mutex waiters_mutex_;  // held while they are notified, so that none is after its removal

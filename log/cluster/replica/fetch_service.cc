@@ -88,6 +88,9 @@ void FetchService::on_request(const Peer& from, const protocol::ReplicaFetchRequ
       for (const FetchPosition& position : request.partitions) {
         examine(from.id, follower.session, ReplicaKey::of(position), now);
       }
+      if (request.sequence > 0 && now > context_.lease->assured_until()) {
+        confirm_leaderships(from.id, follower);
+      }
       serve(from.id, follower);
       break;
     case FetchSession::Admission::kRepeated:
@@ -164,6 +167,15 @@ void FetchService::examine(NodeId node, FetchSession& session, const ReplicaKey&
   }
 }
 
+// The open request may have been delayed, but it was written after the previous response.
+void FetchService::confirm_leaderships(NodeId node, const Follower& follower) {
+  for (const auto& [key, entry] : follower.session.entries()) {
+    if (const Replica* const replica = leader_for(node, entry.position)) {
+      replica->view()->note_followed(node, follower.responded);
+    }
+  }
+}
+
 void FetchService::on_change(Replica& replica, MonotonicTime now) {
   for (const NodeId node : replica.state().replicas) {
     if (const auto found = followers_.find(node); found != followers_.end()) {
@@ -229,6 +241,7 @@ void FetchService::respond(NodeId node, FetchSession& session, Reply reply) {
   response.leader_broker_epoch = replicas_.broker_epoch();
   response.partitions = std::move(partitions);
   bytes_out_ += bytes;
+  followers_.at(node).responded = context_.clock.monotonic();
   context_.messenger.send(node, response);
 }
 

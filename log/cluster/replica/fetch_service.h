@@ -35,6 +35,7 @@ class FetchService {
   struct Follower {
     FetchSession session;
     MonotonicTime requested{};
+    MonotonicTime responded{};
     bool has_news_timer = false;
   };
   enum class Reply { kIfNotEmpty, kAlways };
@@ -46,6 +47,7 @@ class FetchService {
   Replica* leader_for(NodeId node, const FetchPosition& position);
   bool admit(Replica& replica, NodeId node, const FetchPosition& position) const;
   void examine(NodeId node, FetchSession& session, const ReplicaKey& key, MonotonicTime now);
+  void confirm_leaderships(NodeId node, const Follower& follower);
   void serve(NodeId node, Follower& follower);
   void respond(NodeId node, FetchSession& session, Reply reply);
   std::optional<Data> answer(NodeId node, FetchPosition& position, std::size_t bytes_max);

@@ -40,6 +40,7 @@ class FetchSession {
   protocol::ReplicaFetchResponse close_request();
   std::int64_t broker_epoch() const { return broker_epoch_; }
 
+  const std::map<ReplicaKey, Entry>& entries() const { return entries_; }
   Entry* find(const ReplicaKey& key);
   // Records or a verdict on the follower's log. Partitions take turns.
   void queue_data(Entry& entry);

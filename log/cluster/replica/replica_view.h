@@ -4,6 +4,9 @@
 
 namespace weir::log {
 
+// kUnconfirmed becomes one of the others within broker.session.timeout.ms.
+enum class Leadership : std::uint8_t { kConfirmed, kUnconfirmed, kInDoubt };
+
 // A replica for the duration of one leader epoch. When the epoch ends, the view's offsets stop
 // changing, its waiters are notified, and health(), append() and read() fail with kClosed. A record
 // is therefore committed if the high watermark of the view that appended it passes it. A leader's
@@ -22,9 +25,9 @@ class ReplicaView : public PartitionView {
   // partition has other replicas, and this is not a leader that hears from enough of them. It can
   // become false again within the epoch, and the other methods ignore it.
   virtual bool is_cut_off() const = 0;
-  // On a leader: whether another node may lead already. The controller may have fenced this one, and
-  // enough in-sync followers to commit without it have not fetched from it since.
-  virtual bool may_be_deposed() const = 0;
+  // On a leader: whether no other node has committed records before that time, which is not in the
+  // future. Without contact to the controller, only later fetches of the followers can confirm it.
+  virtual Leadership leadership_at(MonotonicTime time) const = 0;
   // On a leader: whether the high watermark has reached the start of its epoch. Until then, an
   // earlier leader may have committed more.
   virtual bool has_current_high_watermark() const = 0;

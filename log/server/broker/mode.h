@@ -30,7 +30,9 @@ struct Replica {
 
   bool is_leader() const { return view == nullptr || view->is_leader(); }
   bool is_cut_off() const { return view != nullptr && view->is_cut_off(); }
-  bool may_be_deposed() const { return view != nullptr && view->may_be_deposed(); }
+  Leadership leadership_at(MonotonicTime time) const {
+    return view == nullptr ? Leadership::kConfirmed : view->leadership_at(time);
+  }
   bool has_current_high_watermark() const {
     return view == nullptr || view->has_current_high_watermark();
   }

@@ -10,19 +10,26 @@
 namespace weir::log::broker {
 namespace {
 
-// Replies when no lookup waits for a download from the bucket.
+// Replies when no lookup waits for its leader's followers or for a download from the bucket.
 class ListOffsetsWait final : public Wait {
  public:
   struct Pending {
     OffsetLookup lookup;
     protocol::ListOffsetsResponse::Partition* result = nullptr;  // in `response`
+    Leadership leadership = Leadership::kUnconfirmed;            // at the time of the request
   };
 
-  explicit ListOffsetsWait(Responder responder) : responder_(std::move(responder)) {}
+  ListOffsetsWait(Responder responder, const Clock& clock)
+      : responder_(std::move(responder)), clock_(clock), asked_at_(clock.monotonic()) {}
 
   bool try_complete(bool is_expired) override {
+    for (Pending& pending : lookups) {
+      if (awaits_followers(pending)) {
+        pending.leadership = pending.lookup.leader.leadership_at(asked_at_);
+      }
+    }
     std::erase_if(lookups, [is_expired](const Pending& pending) {
-      const std::optional<std::int16_t> code = look_up_offset(pending.lookup, *pending.result);
+      const std::optional<std::int16_t> code = look_up(pending);
       pending.result->error_code = code.value_or(error::kRequestTimedOut);
       return code || is_expired;
     });
@@ -32,11 +39,34 @@ class ListOffsetsWait final : public Wait {
     return lookups.empty();
   }
 
+  MonotonicTime retry_at() const override {
+    constexpr Duration kFollowersPollInterval = std::chrono::milliseconds(20);
+    return std::ranges::any_of(lookups, awaits_followers)
+               ? clock_.monotonic() + kFollowersPollInterval
+               : MonotonicTime::max();
+  }
+
   protocol::ListOffsetsResponse response;
   std::vector<Pending> lookups;
 
  private:
+  static bool awaits_followers(const Pending& pending) {
+    return pending.leadership == Leadership::kUnconfirmed;
+  }
+
+  // Readers take an end as proof that nothing else is stored: a task that merges its inputs by
+  // time, or a registry that looks for a schema.
+  static std::optional<std::int16_t> look_up(const Pending& pending) {
+    if (pending.leadership == Leadership::kInDoubt) {
+      return error::kLeaderNotAvailable;
+    }
+    return awaits_followers(pending) ? std::nullopt
+                                     : look_up_offset(pending.lookup, *pending.result);
+  }
+
   const Responder responder_;
+  const Clock& clock_;
+  const MonotonicTime asked_at_;
 };
 
 std::int16_t describe_epoch(const PartitionView& partition,
@@ -71,7 +101,7 @@ void with_partition(Call& call, bool is_allowed, const std::string& topic, std::
 
 void OffsetHandler::list_offsets(const protocol::ListOffsetsRequest& request, Call& call) const {
   constexpr std::int32_t kTimeoutMsMax = 30'000;  // remote.list.offsets.request.timeout.ms
-  auto wait = std::make_unique<ListOffsetsWait>(call.responder);
+  auto wait = std::make_unique<ListOffsetsWait>(call.responder, call.session.waits.clock());
   std::set<std::shared_ptr<PartitionView>> seen;
   wait->response.topics.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
@@ -86,9 +116,7 @@ void OffsetHandler::list_offsets(const protocol::ListOffsetsRequest& request, Ca
         if (!seen.insert(leader.log).second) {
           return error::kInvalidRequest;  // each repetition could decode a batch
         }
-        // Readers take an end as proof that nothing else is stored: a task that merges its inputs
-        // by time, or a registry that looks for a schema.
-        if (leader.is_cut_off() || leader.may_be_deposed()) {
+        if (leader.is_cut_off()) {
           return error::kLeaderNotAvailable;
         }
         wait->lookups.push_back(

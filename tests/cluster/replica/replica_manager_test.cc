@@ -124,6 +124,39 @@ TEST_F(ReplicaManagerTest, ADeposedLeaderNeitherAcknowledgesNorShowsItsLostRecor
   EXPECT_EQ(captured.text().find("unclean"), std::string::npos);
 }
 
+TEST_F(ReplicaManagerTest, OnlyALaterRoundTripConfirmsALeaderWithoutAController) {
+  create_topic();
+  pass(10);
+  EXPECT_EQ(view(1)->leadership_at(clock.monotonic()), Leadership::kConfirmed);
+  nodes[1]->context.lease->assure_until(clock.monotonic());
+  pass(3000);
+  clock.advance(std::chrono::milliseconds(1));
+  const MonotonicTime asked = clock.monotonic();
+  EXPECT_EQ(view(1)->leadership_at(asked), Leadership::kUnconfirmed);
+  pass(500);
+  EXPECT_EQ(view(1)->leadership_at(asked), Leadership::kConfirmed);
+}
+
+// The followers fetch partition 0 until the election, and partition 1 all the time.
+TEST_F(ReplicaManagerTest, FetchesOfAnotherPartitionDoNotConfirmADeposedLeader) {
+  create_topic(2);
+  nodes[1]->context.lease->assure_until(clock.monotonic());
+  pass(3000);
+  partitions = 1;
+  elect(2, {2, 3}, {2, 3});
+  append(2, "next");
+  pass(10);
+  ASSERT_EQ(high_watermark(2), 1);
+  ASSERT_EQ(high_watermark(1), 0);
+
+  const MonotonicTime asked = clock.monotonic();
+  pass(1000);
+  EXPECT_EQ(view(1, 0)->leadership_at(asked), Leadership::kUnconfirmed);
+  EXPECT_EQ(view(1, 1)->leadership_at(asked), Leadership::kConfirmed);
+  pass(1010);
+  EXPECT_EQ(view(1, 0)->leadership_at(asked), Leadership::kInDoubt);
+}
+
 // KIP-320 and KAFKA-7164.
 TEST_F(ReplicaManagerTest, AFollowerOfAnotherEpochIsServedOnlyOnceBothAgree) {
   create_topic();
