@@ -94,7 +94,7 @@ void FetchService::on_request(const Peer& from, const protocol::ReplicaFetchRequ
       serve(from.id, follower);
       break;
     case FetchSession::Admission::kRepeated:
-      respond(from.id, follower.session, Reply::kAlways);
+      respond(from.id, follower, Reply::kAlways);
       break;
     case FetchSession::Admission::kBroken:
       refuse(from.id, request, protocol::error::kFetchSessionIdNotFound);
@@ -193,7 +193,7 @@ void FetchService::flush() {
 void FetchService::serve(NodeId node, Follower& follower) {
   FetchSession& session = follower.session;
   if (session.has_open_request() && session.data_count() > 0) {
-    respond(node, session, Reply::kIfNotEmpty);
+    respond(node, follower, Reply::kIfNotEmpty);
   }
   if (!session.has_open_request() || !session.has_news() || follower.has_news_timer) {
     return;
@@ -206,12 +206,13 @@ void FetchService::serve(NodeId node, Follower& follower) {
     }
     found->second.has_news_timer = false;
     if (found->second.session.has_open_request()) {
-      respond(node, found->second.session, Reply::kIfNotEmpty);
+      respond(node, found->second, Reply::kIfNotEmpty);
     }
   });
 }
 
-void FetchService::respond(NodeId node, FetchSession& session, Reply reply) {
+void FetchService::respond(NodeId node, Follower& follower, Reply reply) {
+  FetchSession& session = follower.session;
   const std::size_t budget = std::min(context_.config.fetch_bytes_max, kNodeMessageBytesMax / 2);
   std::vector<Data> partitions;
   std::size_t bytes = 0;
@@ -241,7 +242,7 @@ void FetchService::respond(NodeId node, FetchSession& session, Reply reply) {
   response.leader_broker_epoch = replicas_.broker_epoch();
   response.partitions = std::move(partitions);
   bytes_out_ += bytes;
-  followers_.at(node).responded = context_.clock.monotonic();
+  follower.responded = context_.clock.monotonic();
   context_.messenger.send(node, response);
 }
 
@@ -315,7 +316,7 @@ void FetchService::tick(MonotonicTime now) {
       follower.session.expire();
     } else if (follower.session.has_open_request() &&
                waited > fetch_wait(config) - fetch_tick(config)) {
-      respond(node, follower.session, Reply::kAlways);
+      respond(node, follower, Reply::kAlways);
     }
   }
 }

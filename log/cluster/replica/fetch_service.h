@@ -49,7 +49,7 @@ class FetchService {
   void examine(NodeId node, FetchSession& session, const ReplicaKey& key, MonotonicTime now);
   void confirm_leaderships(NodeId node, const Follower& follower);
   void serve(NodeId node, Follower& follower);
-  void respond(NodeId node, FetchSession& session, Reply reply);
+  void respond(NodeId node, Follower& follower, Reply reply);
   std::optional<Data> answer(NodeId node, FetchPosition& position, std::size_t bytes_max);
   // Returns false if the follower may have lost its hold on deletions during the read.
   bool add_records(Replica& replica, NodeId node, FetchPosition position, std::size_t bytes_max,
