@@ -70,4 +70,24 @@ TEST_P(ServedGroupLease, EndsWhenTheCoordinatorIsUnreachable) {
   eventually([&] { return member->group->assured_time() == Duration::zero(); });
 }
 
+TEST_P(ServedGroupLease, AMemberLeavesJustAfterItsCoordinatorHasRestarted) {
+  const std::string address = server_->addresses().front();
+  const std::string topic = create("t").topic;
+  const auto member_count = [&] {
+    return must(admin().describe_group(name("group"))).members.size();
+  };
+  for (GroupOptions options : {GroupOptions(), preferring_cooperative()}) {
+    // Longer than eventually() waits, so that only leave() can empty the group.
+    options.session_timeout = options.max_poll_interval = std::chrono::minutes(5);
+    const auto member = join(topic, options);
+    eventually([&] { return member->owns(1); });
+    must(member->group->commit(offset_at({topic, PartitionId(0)}, 0)));
+    server_.reset();
+    server_ = must(log::Server::start(*served_, {.listen = address}));
+    ASSERT_EQ(member_count(), 1U);
+    must(member->group->leave());
+    eventually([&] { return member_count() == 0; });
+  }
+}
+
 }  // namespace weir::backend_test

@@ -306,7 +306,8 @@ void Client::install_interceptors(rd_kafka_t* handle) {
 
 // With an error code, the request has failed without a response.
 void Client::on_response(std::int16_t api_key, Code code, Duration elapsed) {
-  if (code == kNoError) {
+  // A request that librdkafka answers itself has a negative round-trip time.
+  if (code == kNoError && elapsed >= Duration::zero()) {
     context_->note_response();
     context_->connections().note_response(t_broker_socket);
   }
@@ -446,7 +447,7 @@ std::string Client::explain_outage(Code code, const std::string& cause) {
     return fmt::format("the process that serves {} exited or does not respond; try again",
                        config().unix_socket);
   }
-  const Duration silence = system_clock().monotonic() - context_->last_response();
+  const Duration silence = cluster_silence();
   const std::string failure = recent_failure().cause;
   if (silence >= std::chrono::seconds(1) &&
       (failure.empty() || failure.find("timed out") != std::string::npos)) {

@@ -104,6 +104,10 @@ class Client {
   bool has_sent_join() const { return has_sent_join_; }
   // The time since the last JoinGroup, SyncGroup or Heartbeat request ended; zero during one.
   Duration group_silence() const;
+  // The time since any client of the backend last received a response.
+  Duration cluster_silence() const {
+    return system_clock().monotonic() - context_->last_response();
+  }
 
   // Runs pending error and delivery callbacks.
   void serve() const { rd_kafka_poll(handle_, 0); }

@@ -119,8 +119,21 @@ bool GroupMember::destroy_may_crash() const {
          (!instance_id_.empty() || (client_->has_sent_join() && !has_wrong_assignor_));
 }
 
+// librdkafka omits LeaveGroup unless it is connected to the coordinator. A request for the offsets of
+// no partitions waits for that connection, and sends nothing. The first one can succeed before
+// librdkafka has noticed a lost connection. There is no wait if all brokers have long been silent.
+void GroupMember::await_coordinator() {
+  const Deadline deadline(kLeaveTimeout - client_->cluster_silence());
+  for (int request = 0; request < 2 && !deadline.expired(); ++request) {
+    rd_kafka_committed(client_->get(), partition_list({}).get(), to_ms(deadline.left()));
+  }
+}
+
 GroupMember::~GroupMember() {
   rd_kafka_queue_cb_event_enable(queue_.get(), nullptr, nullptr);
+  if (!keeps_instance_ && has_id()) {
+    await_coordinator();
+  }
   const auto serve_while = [this](const auto& condition) {
     for (const Deadline deadline(kLeaveTimeout); condition() && !deadline.expired();) {
       next_rebalance(kLeavePoll).status().ignore("the member is leaving");

@@ -48,6 +48,7 @@ class GroupMember {
   void acknowledge();
   Status check_event(rd_kafka_event_t* event);
   bool destroy_may_crash() const;
+  void await_coordinator();
 
   std::string group_;
   std::string instance_id_;
