@@ -8,6 +8,7 @@
 
 #include <climits>
 #include <cstdarg>
+#include <cstdio>
 #include <cstdlib>
 #include <fcntl.h>
 #include <string>
@@ -20,6 +21,13 @@ namespace weir::virtual_time {
 namespace {
 
 constexpr fsblkcnt_t kDiskBytes = fsblkcnt_t{200} << 30U;
+
+// Files that differ in every run seem to be missing. RocksDB derives its cache keys from the first.
+// The length of a control group's statistics changes the addresses of later allocations.
+const char* unless_hidden(const char* path) {
+  const std::string_view name = path;
+  return name == "/proc/sys/kernel/random/uuid" || name.starts_with("/sys/fs/cgroup/") ? "" : path;
+}
 
 bool is_full(const char* path) {
   const std::string_view folder = world().full_folder.data();
@@ -71,13 +79,18 @@ WEIR_REPLACE(int, open, const char* path, int flags, ...) {
   const bool has_mode = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE;
   const mode_t mode = has_mode ? va_arg(list, mode_t) : 0;
   va_end(list);
-  const int number = WEIR_REAL(open)(path, flags & ~(O_DSYNC | O_DIRECT), mode);
+  const int number = WEIR_REAL(open)(unless_hidden(path), flags & ~(O_DSYNC | O_DIRECT), mode);
   set_descriptor(number,
                  (flags & O_DSYNC) != 0 ? Descriptor::Kind::kSyncedFile : Descriptor::Kind::kFile);
   struct stat status{};
   const bool is_new =
       has_mode && number >= 0 && ::fstat(number, &status) == 0 && status.st_size == 0;
   return is_new ? touched(number, number) : number;
+}
+
+// The file streams of libstdc++ are opened in this way.
+WEIR_REPLACE(std::FILE*, fopen64, const char* path, const char* mode) {
+  return WEIR_REAL(fopen64)(unless_hidden(path), mode);
 }
 
 WEIR_REPLACE(ssize_t, pwrite, int number, const void* bytes, std::size_t size, off_t offset) {
