@@ -144,7 +144,7 @@ class Run {
 
     const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(app_options);
     std::unique_ptr<App> started;
-    WEIR_TRY(start_.retry([&]() -> Status {
+    const auto start_app = [&]() -> Status {
       WEIR_TRY(has_output() ? make_topic(options_.output, program_.output_config) : Status());
       WEIR_TRY(open_view(app_options.state_dir));
       WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
@@ -157,7 +157,8 @@ class Run {
       WEIR_TRY(attempt->start());
       started = std::move(attempt);
       return {};
-    }));
+    };
+    WEIR_TRY(start_.retry(start_app));
     App& app = *started;
     OutputJobs jobs = start_output_jobs(app);
     WEIR_TRY_ASSIGN(
@@ -339,7 +340,7 @@ class Run {
       return {};
     }
     WEIR_TRY_ASSIGN(feeder_, program_.open_feeder(log_->backend()));
-    WEIR_TRY(start_.retry([this]() -> Status {
+    const auto open_producer = [this]() -> Status {
       for (const std::string& input : inputs_) {
         WEIR_TRY(make_topic(input, history_config()));
       }
@@ -347,7 +348,8 @@ class Run {
       options.batch_size = 64 << 10;
       WEIR_TRY_ASSIGN(producer_, log::Producer::open(log_->backend(), options));
       return {};
-    }));
+    };
+    WEIR_TRY(start_.retry(open_producer));
     has_feeder_ = true;
     return stop_ ? Status() : feeder_->preload(*producer_);
   }
