@@ -24,7 +24,7 @@ list(TRANSFORM modules REPLACE "_test\\.py$" "")
 foreach(name IN LISTS modules)
   weir_compat_test(${name} ${name}_test)
 endforeach()
-set_tests_properties(compat.rolling_upgrade PROPERTIES TIMEOUT 4800)  # it builds four releases
+set_tests_properties(compat.rolling_upgrade PROPERTIES TIMEOUT 6000)  # it builds five releases
 
 # The programs that these tests run, one per file.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)

@@ -1,4 +1,4 @@
-"""Clusters of releases 0.2 to 0.5 are upgraded one node at a time, under a foreign client and a pipeline.
+"""Clusters of releases 0.2 to 0.6 are upgraded one node at a time, under a foreign client and a pipeline.
 
 It runs only with WEIR_TEST_FULL. It builds each release from the git history, unless a variable such as
 WEIR_0_4_PROGRAM names its `weir`.
@@ -14,7 +14,8 @@ import replication_test
 import served
 
 COMMITS = {"0.2": "f2f0b4763fcdb0fb1850da190fe9d15ca9b4da64", "0.3": "e6923ec17e160362ac4cbcc542e2f5da9df46a7b",
-           "0.4": "f67c842cde15a8f501b033695fa3e613de17a6df", "0.5": "0ed02aac1cee3c14b10e8da39dbf928217985ed8"}
+           "0.4": "f67c842cde15a8f501b033695fa3e613de17a6df", "0.5": "0ed02aac1cee3c14b10e8da39dbf928217985ed8",
+           "0.6": "88b92b7018188941375250a4deda70ad48e7b857"}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
@@ -139,3 +140,7 @@ class RollingUpgradeFrom04(RollingUpgradeFrom03):
 
 class RollingUpgradeFrom05(RollingUpgradeFrom03):
     release = "0.5"
+
+
+class RollingUpgradeFrom06(RollingUpgradeFrom03):
+    release = "0.6"
