@@ -16,6 +16,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from statistics import geometric_mean
 from typing import Any, NamedTuple
 from xml.sax.saxutils import escape
 
@@ -407,18 +408,26 @@ def runs() -> str:
     return "\n".join(f"- Measured on {date} with {name}." for date, name in described)
 
 
+def percent_range(ratios: list[float]) -> str:
+    return f"{100 * min(ratios):.0f} to {max(ratios):.0%}"
+
+
+def duckdb_ratios(metric: str) -> dict[str, float]:
+    return {job: float(Figure("files", f"{job}.{metric}").row()["ratio"]) for job in FILE_READS}
+
+
 def headlines() -> str:
-    ratios = [100 * streams(pipeline).ratio() for pipeline in PIPELINES]
-    replicated = kafka("replication", "fsync.1m.throughput")
-    duckdb = [100 * Figure("files", f"{job}.cpu").row()["ratio"] for job in list(FILE_READS)[:4]]
+    same_plans = [streams(name).ratio() for name in PIPELINES if not name.endswith(".pre_aggregate")]
+    cpu, wall = duckdb_ratios("cpu"), duckdb_ratios("wall")
+    joins = [ratio for job, ratio in cpu.items() if job.endswith("-join")]
     return (f"- **{flink('geometric_mean').ratio():.0%} of Apache Flink's CPU time** on the {len(QUERIES)} Nexmark "
-            f"queries, in the geometric mean\n  ({conditions_of('nexmark')}).\n"
-            f"- **{min(ratios):.0f} to {max(ratios):.0f}% of Kafka Streams' CPU time** for counts, windows and joins "
-            f"on the same Kafka broker\n  ({conditions_of('kafka-streams')}).\n"
-            f"- **{min(duckdb):.0f} to {max(duckdb):.0f}% of DuckDB's CPU time** for windows, a keyed function and a "
-            f"word count on files ({release_of('files')}).\n"
-            f"- **{replicated.weir}** through three replicas that sync before they acknowledge; Kafka with that "
-            f"durability: {replicated.other}\n  ({release_of('replication')}).")
+            "queries, in the geometric mean. Each engine has a\n  parallelism of one, and Weir's input is already "
+            f"partitioned ({conditions_of('nexmark')}).\n"
+            f"- **{percent_range(same_plans)} of Kafka Streams' CPU time** for a count, a window and a join with the "
+            f"same plans, on the same Kafka\n  broker ({conditions_of('kafka-streams')}).\n"
+            f"- **{geometric_mean(cpu.values()):.0%} of DuckDB's CPU time** and {geometric_mean(wall.values()):.0%} of "
+            f"its wall time for {len(cpu)} jobs on files, in the geometric mean. The CPU\n  time ranges from "
+            f"{percent_range(list(cpu.values()))}, and joins take {percent_range(joins)} ({release_of('files')}).")
 
 
 def chart_groups() -> dict[str, dict[str, Pair]]:

@@ -18,16 +18,16 @@ def generate(root, *arguments):
 
 
 class GeneratePerformance(unittest.TestCase):
-    def copy_with(self, values):
-        """Copies the inputs and changes these metrics of Nexmark. None removes a metric."""
+    def copy_with(self, values, job="nexmark", field="value"):
+        """Copies the inputs and changes a field of these metrics. None removes a metric."""
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(ROOT / "bench/results", root / "bench/results")
         for name in [*PAGES, "scripts/generate_performance.py", "scripts/generated_page.py"]:
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, root / name)
-        path = root / "bench/results/nexmark.jsonl"
+        path = root / f"bench/results/{job}.jsonl"
         run, *rows = map(json.loads, path.read_text().splitlines())
-        rows = [row | {"value": values.get(row["metric"], row["value"])} for row in rows]
+        rows = [row | {field: values.get(row["metric"], row[field])} for row in rows]
         kept = [run, *(row for row in rows if row["value"] is not None)]
         path.write_text("".join(json.dumps(row) + "\n" for row in kept))
         return root
@@ -44,6 +44,25 @@ class GeneratePerformance(unittest.TestCase):
         for page, text in zip(PAGES, ["**73% of Apache Flink's", "| 7.30 us | 10.0 us | 0.73 |", ">73%<"], strict=True):
             self.assertIn(f"{page} is outdated", done.stderr)
             self.assertIn(text, (root / page).read_text())
+
+    def readme_of(self, root):
+        done = generate(root)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return " ".join((root / "README.md").read_text().split())
+
+    def test_the_readme_covers_every_job_on_files(self):
+        jobs = ["window-json", "window-csv", "rises", "words", "bars", "hopping", "sliding", "vector", "large-count",
+                "stream-join", "foreign-key-join"]
+        cpu = [0.5, 1, 1, 1, 2, 2, 2, 2, 2, 8, 16]  # their product is 2 ** 11
+        ratios = {f"{job}.cpu": ratio for job, ratio in zip(jobs, cpu, strict=True)}
+        readme = self.readme_of(self.copy_with(ratios | {f"{job}.wall": 3 for job in jobs}, "files", "ratio"))
+        self.assertIn("**200% of DuckDB's CPU time** and 300% of its wall time for 11 jobs", readme)
+        self.assertIn("from 50 to 1600%, and joins take 800 to 1600%", readme)
+
+    def test_the_readme_compares_only_equal_plans_with_kafka_streams(self):
+        values = {f"{name}.kafka_streams.cpu": 100 for name in ("word-count", "window", "join")}
+        values |= {"word-count.cpu": 40, "word-count.pre_aggregate.cpu": 1, "window.cpu": 20, "join.cpu": 30}
+        self.assertIn("**20 to 40% of Kafka Streams'", self.readme_of(self.copy_with(values, "kafka-streams")))
 
     def test_a_recording_names_its_release_and_guarantee(self):
         root = self.copy_with({})
