@@ -70,12 +70,12 @@ set(weir_unused_by_demo
   "^log/format/protocol/(frame|requests|backup_messages)"
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http/|lane/|io/shell_command)"
   "^state/serde/(field_codec|json_(digits|kept_numbers|labels|layout|reader|scan|writer)|(list|protobuf)_serde|packed_)"
-  "^operators/(changes|join|window|session)/" "^operators/task/lane_clock"
+  "^operators/(calendar|changes|join|window|session)/" "^operators/task/lane_clock"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
-  "^operators/app/(handovers|packed_inputs|renamed_topics|replay_plan|service_plan|user_topics)")
+  "^operators/app/(handovers|packed_inputs|renamed_topics|replay_plan|service_plan)" "^operators/plan/user_topics")
 set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)" "/grace_buffer"
-  "/window_(plan|shape)" "/row_states" "/suppress_plan" "/(calendar|time_zone|yearly_rule|zone_names)"
+  "/window_(plan|shape)" "/row_states" "/(calendar|time_zone|yearly_rule|zone_names)"
   "^runtime/lane/(commit_metadata|lane_map|retry_policy|session_claim|session_settings)")
 
 # weir_is_unused_by_demo(VARIABLE SOURCE): SOURCE is relative to the project's root.

@@ -77,7 +77,7 @@ BANS = [
         # TZDIR locates the system's time zone files, as for the C library.
         # The AWS_* variables configure every S3 client in a process.
         # TMPDIR chooses the place of temporary files.
-        homes=("operators/window/time_zone.cc", "log/s3/aws_profile.cc", "runtime/io/temporary_directory.cc")),
+        homes=("operators/calendar/time_zone.cc", "log/s3/aws_profile.cc", "runtime/io/temporary_directory.cc")),
     Ban(r"\busing\s+namespace\b", "name what you use", folders=CODE, homes=()),
     Ban(r"#\s*include\s*<(iostream|regex)>", "slow to compile and not needed in a library", folders=LIBRARIES, homes=()),
 ]

@@ -3,10 +3,10 @@
 #include "operators/app/assignor.h"
 #include "operators/app/input_overlap.h"
 #include "operators/app/internal_topic_manager.h"
-#include "operators/app/plan_warnings.h"
 #include "operators/commit/expired_offsets.h"
 #include "operators/commit/guarantee.h"
 #include "operators/instances/idle_pause.h"
+#include "operators/plan/plan_warnings.h"
 #include "operators/upgrade/input_repartition.h"
 
 #include <weir/operators/internal/failed_rows.h>

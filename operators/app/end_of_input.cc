@@ -1,6 +1,6 @@
 #include "operators/app/end_of_input.h"
 
-#include "operators/task/time_plan.h"
+#include "operators/plan/time_plan.h"
 
 #include <algorithm>
 #include <utility>

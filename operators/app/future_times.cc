@@ -2,9 +2,9 @@
 
 #include "operators/commit/log_scan.h"
 #include "operators/commit/topic_setting_values.h"
+#include "operators/plan/time_plan.h"
 #include "operators/task/input_progress.h"
 #include "operators/task/refused_timestamp.h"
-#include "operators/task/time_plan.h"
 #include "operators/upgrade/accepted_changes.h"
 
 #include <weir/runtime/commit_metadata.h>

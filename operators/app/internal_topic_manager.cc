@@ -1,12 +1,12 @@
 #include "operators/app/internal_topic_manager.h"
 
 #include "operators/app/input_families.h"
-#include "operators/app/input_uses.h"
 #include "operators/app/lanes_setup.h"
 #include "operators/app/pre_aggregation_choice.h"
 #include "operators/commit/internal_topic_settings.h"
+#include "operators/plan/input_uses.h"
+#include "operators/plan/order_plan.h"
 #include "operators/session/session_partition.h"
-#include "operators/task/order_plan.h"
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>

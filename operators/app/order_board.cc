@@ -1,7 +1,7 @@
 #include "operators/app/order_board.h"
 
 #include "operators/app/app_core.h"
-#include "operators/task/time_plan.h"
+#include "operators/plan/time_plan.h"
 
 #include <weir/operators/lanes.h>
 #include <weir/runtime/logger.h>

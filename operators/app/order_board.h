@@ -2,7 +2,7 @@
 
 #include "operators/app/frontier_check.h"
 #include "operators/app/input_growth.h"
-#include "operators/task/order_plan.h"
+#include "operators/plan/order_plan.h"
 
 #include <weir/operators/app.h>
 #include <weir/runtime/thread_annotations.h>

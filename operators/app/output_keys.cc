@@ -1,4 +1,4 @@
-#include "operators/window/window_shape.h"
+#include "operators/calendar/window_shape.h"
 
 #include <weir/operators/internal/output_types.h>
 #include <weir/runtime/endian.h>

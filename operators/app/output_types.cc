@@ -1,9 +1,9 @@
-#include "operators/app/output_windows.h"
+#include "operators/calendar/window_shape.h"
 #include "operators/commit/log_scan.h"
 #include "operators/commit/schema_archive.h"
+#include "operators/plan/output_windows.h"
 #include "operators/plan/plan.h"
 #include "operators/plan/recorded_plan.h"
-#include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/output_types.h>
 #include <weir/operators/internal/plan_topics.h>

@@ -1,7 +1,7 @@
 #include "operators/app/pre_aggregation_choice.h"
 
+#include "operators/plan/order_plan.h"
 #include "operators/plan/record_path.h"
-#include "operators/task/order_plan.h"
 
 #include <weir/operators/internal/window_plan.h>
 

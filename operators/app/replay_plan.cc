@@ -1,8 +1,8 @@
-#include "operators/app/output_windows.h"
-#include "operators/task/order_plan.h"
-#include "operators/task/time_plan.h"
+#include "operators/calendar/window_shape.h"
+#include "operators/plan/order_plan.h"
+#include "operators/plan/output_windows.h"
+#include "operators/plan/time_plan.h"
 #include "operators/upgrade/plan_registry.h"
-#include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/replay_plan.h>
 #include <weir/operators/internal/window_plan.h>

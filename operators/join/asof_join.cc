@@ -1,7 +1,7 @@
 #include "operators/join/holding_operator.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/value_history.h"
-#include "operators/task/time_plan.h"
+#include "operators/plan/time_plan.h"
 
 #include <weir/operators/internal/asof_join.h>
 

@@ -1,8 +1,8 @@
 #include "operators/join/grace_buffer.h"
 
+#include "operators/plan/time_plan.h"
 #include "operators/task/byte_fields.h"
 #include "operators/task/input_fractions.h"
-#include "operators/task/time_plan.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "operators/join/holding_operator.h"
 
-#include "operators/task/time_plan.h"
+#include "operators/plan/time_plan.h"
 
 #include <algorithm>
 

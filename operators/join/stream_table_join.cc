@@ -1,9 +1,9 @@
 #include "operators/join/grace_buffer.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/table_reader.h"
+#include "operators/plan/time_plan.h"
 #include "operators/task/release_pauses.h"
 #include "operators/task/row_loader.h"
-#include "operators/task/time_plan.h"
 
 #include <weir/operators/internal/processor_host.h>
 #include <weir/operators/internal/row_prefetcher.h>

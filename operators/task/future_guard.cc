@@ -1,5 +1,5 @@
+#include "operators/plan/time_plan.h"
 #include "operators/task/refused_timestamp.h"
-#include "operators/task/time_plan.h"
 
 #include <weir/operators/internal/future_guard.h>
 #include <weir/operators/task_time.h>

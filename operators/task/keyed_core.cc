@@ -1,4 +1,4 @@
-#include "operators/task/time_plan.h"
+#include "operators/plan/time_plan.h"
 
 #include <weir/operators/internal/keyed_core.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "operators/plan/time_uses.h"
 #include "operators/task/task_warnings.h"
-#include "operators/task/time_uses.h"
 
 #include <cstddef>
 #include <memory>

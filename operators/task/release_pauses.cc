@@ -1,7 +1,7 @@
 #include "operators/task/release_pauses.h"
 
+#include "operators/plan/release_isolation.h"
 #include "operators/task/byte_fields.h"
-#include "operators/task/release_isolation.h"
 
 #include <fmt/format.h>
 

@@ -1,6 +1,6 @@
 #include "operators/task/release_schedule.h"
 
-#include "operators/task/time_plan.h"
+#include "operators/plan/time_plan.h"
 
 #include <weir/operators/internal/window_node.h>
 

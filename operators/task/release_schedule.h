@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/task/order_plan.h"
+#include "operators/plan/order_plan.h"
 #include "operators/task/release_pauses.h"
 #include "operators/task/task_order.h"
 

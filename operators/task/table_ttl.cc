@@ -1,7 +1,7 @@
 #include "operators/plan/plan.h"
+#include "operators/plan/time_plan.h"
 #include "operators/task/expiry_queue.h"
 #include "operators/task/release_pauses.h"
-#include "operators/task/time_plan.h"
 
 #include <weir/operators/internal/store_cache.h>
 #include <weir/operators/internal/table_ttl.h>

@@ -1,11 +1,12 @@
 #pragma once
 
+#include "operators/plan/order_plan.h"
 #include "operators/plan/plan.h"
+#include "operators/plan/time_plan.h"
 #include "operators/task/cut_gate.h"
 #include "operators/task/idle_timer.h"
 #include "operators/task/operator_counters.h"
 #include "operators/task/operator_times.h"
-#include "operators/task/order_plan.h"
 #include "operators/task/partition_group.h"
 #include "operators/task/punctuation_queue.h"
 #include "operators/task/release_pauses.h"
@@ -16,7 +17,6 @@
 #include "operators/task/task_id.h"
 #include "operators/task/task_order.h"
 #include "operators/task/task_warnings.h"
-#include "operators/task/time_plan.h"
 #include "operators/task/timestamp_assigner.h"
 
 #include <weir/operators/internal/flow.h>

@@ -1,6 +1,6 @@
 #include "operators/task/timestamp_assigner.h"
 
-#include "operators/task/time_plan.h"
+#include "operators/plan/time_plan.h"
 
 #include <fmt/format.h>
 

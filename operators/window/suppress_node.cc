@@ -1,6 +1,6 @@
-#include "operators/task/time_plan.h"
+#include "operators/calendar/window_shape.h"
+#include "operators/plan/time_plan.h"
 #include "operators/window/suppress_buffer.h"
-#include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/suppress_node.h>
 

@@ -1,6 +1,6 @@
 #include "operators/window/suppress_plan.h"
 
-#include "operators/window/window_shape.h"
+#include "operators/calendar/window_shape.h"
 
 #include <weir/operators/internal/suppress_node.h>
 #include <weir/operators/internal/window_node.h>

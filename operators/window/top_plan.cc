@@ -1,5 +1,5 @@
+#include "operators/calendar/window_shape.h"
 #include "operators/plan/plan.h"
-#include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/pre_aggregation.h>
 #include <weir/operators/internal/table_top.h>

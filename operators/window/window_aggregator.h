@@ -1,8 +1,8 @@
 #pragma once
 
+#include "operators/calendar/window_shape.h"
 #include "operators/task/decoded_rows.h"
 #include "operators/task/release_pauses.h"
-#include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/window_node.h>
 #include <weir/state/timed_store.h>

@@ -1,5 +1,5 @@
+#include "operators/plan/order_plan.h"
 #include "operators/task/input_progress.h"
-#include "operators/task/order_plan.h"
 #include "tests/operators/support/embedded_log_world.h"
 
 #include <weir/operators/lanes.h>

@@ -1,4 +1,4 @@
-#include "operators/window/calendar.h"
+#include "operators/calendar/calendar.h"
 
 #include <weir/operators/internal/time_zone.h>
 #include <weir/operators/windows.h>

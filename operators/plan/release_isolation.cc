@@ -1,4 +1,4 @@
-#include "operators/task/release_isolation.h"
+#include "operators/plan/release_isolation.h"
 
 #include <algorithm>
 #include <set>

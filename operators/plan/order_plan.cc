@@ -1,4 +1,4 @@
-#include "operators/task/order_plan.h"
+#include "operators/plan/order_plan.h"
 
 #include <weir/operators/internal/erased.h>
 #include <weir/operators/internal/window_plan.h>

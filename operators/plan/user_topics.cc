@@ -1,7 +1,7 @@
+#include "operators/calendar/window_shape.h"
+#include "operators/plan/order_plan.h"
 #include "operators/plan/plan.h"
-#include "operators/task/order_plan.h"
-#include "operators/task/time_uses.h"
-#include "operators/window/window_shape.h"
+#include "operators/plan/time_uses.h"
 
 #include <weir/operators/internal/user_topics.h>
 #include <weir/operators/internal/window_node.h>

@@ -1,4 +1,4 @@
-#include "operators/app/plan_warnings.h"
+#include "operators/plan/plan_warnings.h"
 
 #include "operators/plan/record_path.h"
 #include "operators/window/suppress_plan.h"

@@ -1,6 +1,6 @@
-#include "operators/window/calendar.h"
+#include "operators/calendar/calendar.h"
 
-#include "operators/window/civil_date.h"
+#include "operators/calendar/civil_date.h"
 
 #include <fmt/format.h>
 

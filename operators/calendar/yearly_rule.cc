@@ -1,4 +1,4 @@
-#include "operators/window/civil_date.h"
+#include "operators/calendar/civil_date.h"
 
 #include <weir/operators/internal/yearly_rule.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/window/calendar.h"
+#include "operators/calendar/calendar.h"
 
 #include <weir/operators/internal/time_slices.h>
 

@@ -1,4 +1,4 @@
-#include "operators/window/window_shape.h"
+#include "operators/calendar/window_shape.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "operators/app/input_uses.h"
+#include "operators/plan/input_uses.h"
 
 #include "operators/plan/record_path.h"
 

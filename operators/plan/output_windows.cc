@@ -1,4 +1,4 @@
-#include "operators/app/output_windows.h"
+#include "operators/plan/output_windows.h"
 
 #include <weir/operators/internal/window_node.h>
 

@@ -1,4 +1,4 @@
-#include "operators/window/time_fields.h"
+#include "operators/calendar/time_fields.h"
 
 #include <weir/operators/internal/time_pattern.h>
 #include <weir/operators/internal/time_zone.h>

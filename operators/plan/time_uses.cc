@@ -1,4 +1,4 @@
-#include "operators/task/time_uses.h"
+#include "operators/plan/time_uses.h"
 
 #include "operators/plan/record_path.h"
 
