@@ -22,7 +22,6 @@ LARGE_CLASSES = {
     ("log/storage/segment/segment.h", "Segment"): 31,
     ("log/storage/wal/write_ahead_log.cc", "WriteAheadLog::Core"): 38,
     ("operators/app/app_core.h", "AppCore"): 40,
-    ("operators/plan/plan.h", "PlanNode"): 41,
     ("operators/task/task.h", "Task"): 39,
     ("runtime/lane/dispatcher.h", "Partition"): 39,
     ("runtime/lane/lane_shard.h", "LaneShard"): 31,

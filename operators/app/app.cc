@@ -37,6 +37,36 @@ Result<std::unique_ptr<DrainWatch>> watch_stages(internal::AppCore& core, OpenTr
   return watch;
 }
 
+// `until`: see EndOfInput::watch().
+Result<std::unique_ptr<DrainWatch>> watch_end(App& app, internal::AppCore& core, Timestamp until) {
+  const auto check_alone = [&core]() -> Status {
+    const std::string& id = core.options().application_id;
+    if (const auto view = core.peers().describe(id);
+        view.ok() && view->is_stable && !view->is_local()) {
+      return Error(Errc::kUnsupported,
+                   fmt::format("application {} can close its windows only if one instance runs all "
+                               "tasks; stop the other instances, and if they have a "
+                               "group.instance.id or were killed, let this one run for "
+                               "session.timeout.ms first",
+                               id));
+    }
+    return {};
+  };
+  const auto drain = [&core, check_alone]() -> Result<std::unique_ptr<DrainWatch>> {
+    WEIR_TRY(check_alone());
+    const bool uses_time =
+        std::ranges::any_of(core.order().plan().parts, &internal::OrderPlan::Part::uses_time);
+    return watch_stages(core, uses_time ? OpenTransactions::kAwait : OpenTransactions::kLeaveOut);
+  };
+  return core.end_of_input().watch(core.plan(), core.first_lanes_slot(),
+                                   {.drain = drain,
+                                    .check_alone = check_alone,
+                                    .tasks = [&core] { return core.task_count(); },
+                                    .prepare = [&core] { return core.order().prepare_closing(); },
+                                    .error = [&app] { return app.error(); }},
+                                   until);
+}
+
 // Returns null if the plan has no lanes.
 std::unique_ptr<internal::LanesRuntime> lanes_runtime_of(internal::AppCore& core,
                                                          internal::StoreRegistry& registry) {
@@ -429,32 +459,12 @@ Result<std::unique_ptr<DrainWatch>> App::watch_drain() {
 }
 
 Result<std::unique_ptr<DrainWatch>> App::finish_input() {
-  internal::AppCore& core = impl_->core();
-  const auto check_alone = [&core]() -> Status {
-    const std::string& id = core.options().application_id;
-    if (const auto view = core.peers().describe(id);
-        view.ok() && view->is_stable && !view->is_local()) {
-      return Error(Errc::kUnsupported,
-                   fmt::format("application {} can close its windows only if one instance runs all "
-                               "tasks; stop the other instances, and if they have a "
-                               "group.instance.id or were killed, let this one run for "
-                               "session.timeout.ms first",
-                               id));
-    }
-    return {};
-  };
-  const auto drain = [&core, check_alone]() -> Result<std::unique_ptr<DrainWatch>> {
-    WEIR_TRY(check_alone());
-    const bool uses_time =
-        std::ranges::any_of(core.order().plan().parts, &internal::OrderPlan::Part::uses_time);
-    return watch_stages(core, uses_time ? OpenTransactions::kAwait : OpenTransactions::kLeaveOut);
-  };
-  return core.end_of_input().watch(core.plan(), core.first_lanes_slot(),
-                                   {.drain = drain,
-                                    .check_alone = check_alone,
-                                    .tasks = [&core] { return core.task_count(); },
-                                    .prepare = [&core] { return core.order().prepare_closing(); },
-                                    .error = [this] { return error(); }});
+  return watch_end(*this, impl_->core(), kNoTimestamp);
+}
+
+Result<std::unique_ptr<DrainWatch>> internal::advance_input(App& app, Timestamp time) {
+  AppCore& core = app.impl_->core();
+  return watch_end(app, core, std::clamp<Timestamp>(time, 0, core.environment().clock.now()));
 }
 
 Result<KeyLocation> App::locate_bytes(std::string_view store, ByteView key) const {

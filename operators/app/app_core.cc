@@ -6,6 +6,7 @@
 #include "operators/commit/expired_offsets.h"
 #include "operators/commit/guarantee.h"
 #include "operators/instances/idle_pause.h"
+#include "operators/plan/ordered_stages.h"
 #include "operators/plan/plan_warnings.h"
 #include "operators/upgrade/input_repartition.h"
 
@@ -63,7 +64,8 @@ AppOptions with_noted_error_policy(AppOptions options) {
 }  // namespace
 
 AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Environment environment)
-    : topology_(repartition_inputs(std::move(topology), options.accepted_changes)),
+    : topology_(with_ordered_stages(
+          repartition_inputs(std::move(topology), options.accepted_changes), options)),
       options_(with_noted_error_policy(with_bounded_waits(std::move(options)))),
       backend_(backend),
       environment_(std::move(environment)),
@@ -628,7 +630,8 @@ Status AppCore::check_times() {
 }
 
 void AppCore::warn_about_plan(const TopicPlan& topics) {
-  const std::vector<std::string> warnings = plan_warnings(plan(), topics.tasks);
+  const std::vector<std::string> warnings = plan_warnings(
+      plan(), options_.repartition_order == "arrival" ? OrderPlan() : order_.plan(), topics.tasks);
   std::vector<std::string> logged;
   {
     const MutexLock lock(mutex_);

@@ -10,12 +10,13 @@ namespace weir::internal {
 class EndOfInput::Watch final : public DrainWatch {
  public:
   Watch(EndOfInput& rounds, const Plan& plan, std::size_t threads, Callbacks callbacks,
-        std::unique_ptr<DrainWatch> first)
+        std::unique_ptr<DrainWatch> first, bool announces)
       : rounds_(rounds),
         last_stage_(last_time_stage(plan)),
         threads_(threads),
         callbacks_(std::move(callbacks)),
-        draining_(std::move(first)) {}
+        draining_(std::move(first)),
+        announces_(announces) {}
   ~Watch() override {
     if (!is_done_) {
       rounds_.release();
@@ -47,7 +48,7 @@ class EndOfInput::Watch final : public DrainWatch {
     if (next_stage_ <= last_stage_) {
       WEIR_TRY(callbacks_.prepare());
       draining_.reset();
-      rounds_.begin_round(next_stage_++);
+      rounds_.begin_round(std::exchange(announces_, false) ? kAnnouncement : next_stage_++);
       return false;
     }
     is_done_ = true;
@@ -62,20 +63,27 @@ class EndOfInput::Watch final : public DrainWatch {
   Callbacks callbacks_;
   Mutex mutex_;
   std::unique_ptr<DrainWatch> draining_ WEIR_GUARDED_BY(mutex_);  // null during a round
+  bool announces_ WEIR_GUARDED_BY(mutex_);
   std::uint32_t next_stage_ WEIR_GUARDED_BY(mutex_) = 0;
   bool is_done_ WEIR_GUARDED_BY(mutex_) = false;
 };
 
 Result<std::unique_ptr<DrainWatch>> EndOfInput::watch(const Plan& plan, std::size_t threads,
-                                                      Callbacks callbacks) {
+                                                      Callbacks callbacks, Timestamp until) {
   WEIR_TRY_ASSIGN(std::unique_ptr<DrainWatch> first, callbacks.drain());
   const MutexLock lock(mutex_);
   if (std::exchange(is_watched_, true)) {
     return Error(Errc::kInvalidArgument,
                  "finish_input() is already in progress; wait for its watch or destroy it");
   }
-  return std::unique_ptr<DrainWatch>(
-      std::make_unique<Watch>(*this, plan, threads, std::move(callbacks), std::move(first)));
+  until_ = until;
+  return std::unique_ptr<DrainWatch>(std::make_unique<Watch>(
+      *this, plan, threads, std::move(callbacks), std::move(first), until != kNoTimestamp));
+}
+
+Timestamp EndOfInput::until() const {
+  const MutexLock lock(mutex_);
+  return until_;
 }
 
 void EndOfInput::set_waker(std::size_t thread, std::function<void()> wake) {
@@ -117,7 +125,7 @@ std::optional<EndOfInput::Round> EndOfInput::pending(std::size_t thread, std::ui
   if (!stage_.has_value()) {
     return std::nullopt;
   }
-  const Round round{number_, *stage_, generation};
+  const Round round{number_, *stage_, generation, until_};
   const auto found = completed_.find(thread);
   const bool is_complete =
       found != completed_.end() && found->second == round && std::ranges::includes(closed_, tasks);
@@ -159,6 +167,7 @@ EndOfInput::Progress EndOfInput::try_end_round(std::size_t threads, std::size_t 
 void EndOfInput::release() {
   const MutexLock lock(mutex_);
   is_watched_ = false;
+  until_ = kNoTimestamp;
   stage_.reset();
 }
 

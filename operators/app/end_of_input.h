@@ -20,10 +20,14 @@ namespace weir::internal {
 // Task::close_windows() and commits. Threading: thread-safe.
 class EndOfInput {
  public:
+  // The stage of the round that precedes the others if time only advances (Task::announce_time).
+  static constexpr std::uint32_t kAnnouncement = UINT32_MAX;
+
   struct Round {
     std::uint64_t number = 0;
     std::uint32_t stage = 0;
-    std::uint64_t generation = 0;  // of the thread's assignment
+    std::uint64_t generation = 0;    // of the thread's assignment
+    Timestamp until = kNoTimestamp;  // see watch()
     friend bool operator==(const Round&, const Round&) = default;
   };
   using Drain = std::function<Result<std::unique_ptr<DrainWatch>>()>;
@@ -36,10 +40,13 @@ class EndOfInput {
     std::function<Status()> error;        // returns the application's error
   };
 
-  // The watch borrows this object, and proceeds only while it is polled.
+  // The watch borrows this object, and proceeds only while it is polled. Time advances to `until`;
+  // kNoTimestamp closes all windows.
   // Errors: kInvalidArgument if another watch is unfinished; those of `drain`.
   Result<std::unique_ptr<DrainWatch>> watch(const Plan& plan, std::size_t threads,
-                                            Callbacks callbacks);
+                                            Callbacks callbacks, Timestamp until = kNoTimestamp);
+  // That of the unfinished watch.
+  Timestamp until() const;
 
   // `wake` ends the thread's wait for records. It is called with a lock held; null removes it.
   void set_waker(std::size_t thread, std::function<void()> wake);
@@ -68,6 +75,7 @@ class EndOfInput {
   std::map<std::size_t, std::function<void()>> wakers_ WEIR_GUARDED_BY(mutex_);
   std::weak_ptr<const void> drain_ WEIR_GUARDED_BY(mutex_);
   bool is_watched_ WEIR_GUARDED_BY(mutex_) = false;
+  Timestamp until_ WEIR_GUARDED_BY(mutex_) = kNoTimestamp;
   std::uint64_t number_ WEIR_GUARDED_BY(mutex_) = 0;
   std::optional<std::uint32_t> stage_ WEIR_GUARDED_BY(mutex_);
   std::map<std::size_t, Round> completed_ WEIR_GUARDED_BY(mutex_);

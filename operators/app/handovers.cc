@@ -1,3 +1,4 @@
+#include "operators/plan/graph.h"
 #include "operators/plan/plan.h"
 #include "operators/plan/record_path.h"
 
@@ -6,45 +7,17 @@
 
 #include <algorithm>
 #include <memory>
-#include <set>
 
 namespace weir::internal {
 namespace {
 
-// Whether the node's results can depend on more than the sequence of its own records: on the other
-// keys of its task, on the task's time, or on when the records of another path arrive.
 bool depends_on_task(const PlanNode& node) {
-  if (node.is_keyed_function ? node.factory->result_delay_ms() > 0
-                             : node.order_use == OrderUse::kProcessor) {
-    return true;
-  }
-  return node.kind == NodeKind::kLanes || node.parents.size() > 1 || !node.join_inputs.empty() ||
-         node.orders_records || node.limits_rate || node.assumes_partitioned || node.loads_first ||
-         node.keeps_null_keys;
-}
-
-// expire_after() is a second node with the table's store. Its timer follows the task's time.
-bool shares_a_store(const Plan& plan) {
-  std::set<std::string> used;
-  return std::ranges::any_of(plan.nodes, [&](const PlanNode& node) {
-    return std::ranges::any_of(
-        node.stores, [&](const std::string& store) { return !used.insert(store).second; });
-  });
-}
-
-// The nodes that write or read the topic.
-std::vector<NodeId> ends_of(const Plan& plan, const std::string& topic) {
-  std::vector<NodeId> ends;
-  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
-    if (std::ranges::count(plan.nodes[id].topics, topic) > 0) {
-      ends.push_back(id);
-    }
-  }
-  return ends;
+  return node.traits.depends_on_task || node.input.loads_first || node.keeps_null_keys;
 }
 
 bool reads_only(const Plan& plan, const std::string& topic) {
-  return ends_of(plan, topic).size() == 1 &&
+  return topic_ends(plan, topic, NodeKind::kSource).size() == 1 &&
+         topic_ends(plan, topic, NodeKind::kSink).empty() &&
          std::ranges::all_of(plan.nodes, [&](const PlanNode& node) {
            return node.kind != NodeKind::kSource || node.is_internal ||
                   node.topics == std::vector{topic};
@@ -53,7 +26,8 @@ bool reads_only(const Plan& plan, const std::string& topic) {
 
 // A store of timers is not keyed by record.
 bool has_timers(const Plan& plan, const PlanNode& node) {
-  return node.is_keyed_function && !std::ranges::all_of(node.stores, [&](const std::string& store) {
+  return node.op == Operator::kKeyedFunction &&
+         !std::ranges::all_of(node.stores, [&](const std::string& store) {
            return plan.store(store).is_keyed_by_record;
          });
 }
@@ -63,8 +37,9 @@ bool has_timers(const Plan& plan, const PlanNode& node) {
 bool follows_input(const Plan& plan, NodeId id, const PlanNode& reader) {
   for (; plan.nodes[id].kind != NodeKind::kSource; id = plan.nodes[id].parents.front()) {
     const PlanNode& node = plan.nodes[id];
-    if (node.is_keyed_function ? has_timers(plan, node) || !feeds_plain_count(plan, reader)
-                               : !node.stores.empty() || node.deferred_store.has_value()) {
+    if (node.op == Operator::kKeyedFunction
+            ? has_timers(plan, node) || !feeds_plain_count(plan, reader)
+            : !node.stores.empty() || node.table.deferred_store.has_value()) {
       return false;
     }
   }
@@ -75,68 +50,63 @@ bool follows_input(const Plan& plan, NodeId id, const PlanNode& reader) {
 // make others late. A tombstone advances no time that comes from the payload.
 bool receives_all_times(const Plan& plan, const RepartitionTopic& topic, const PlanNode& sink) {
   const PlanNode& filter = plan.nodes[sink.parents.front()];
-  if (topic.has_optional_field || filter.parents.empty()) {
+  if (topic.ends.has_optional_field || filter.parents.empty()) {
     return false;
   }
   const PlanNode& selector = plan.nodes[filter.parents.front()];
-  return selector.name.starts_with("KSTREAM-KEY-SELECT-") &&
+  return selector.op == Operator::kSelectKey &&
          plan.nodes[selector.parents.front()].factory->timestamp_extractor();
 }
 
 // Behind a topic, all operators that withhold results follow that time, whatever reaches them.
 bool withholds_later(const Plan& plan, NodeId reader) {
-  const std::vector<bool> follows = nodes_from(plan, reader);
-  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
-    const PlanNode& node = plan.nodes[id];
-    if (follows[id] && node.factory->result_delay_ms() > 0 && node.parents != std::vector{reader}) {
-      return true;
-    }
-  }
-  return false;
+  return any_node(plan, downstream(plan, reader, kWithinTask), [&](const PlanNode& node) {
+    return node.withholds_results() && node.parents != std::vector{reader};
+  });
 }
 
-void make_operator(PlanNode& node, FactoryPtr factory) {
-  node.kind = NodeKind::kProcessor;
+void make_operator(PlanNode& node, Operator op, FactoryPtr factory) {
+  node.become(op, std::move(factory));
   node.topics.clear();
   node.is_internal = false;
-  node.factory = std::move(factory);
 }
 
 // Joins the topic's sink to its source. Returns false if it cannot.
 bool hand_over(Plan& plan, const RepartitionTopic& topic, bool is_sorted) {
-  const std::vector<NodeId> ends = ends_of(plan, topic.name);
-  if (topic.handover == nullptr || ends.size() != 2) {
+  const std::vector<NodeId> readers = topic_ends(plan, topic.name, NodeKind::kSource);
+  if (topic.ends.handover == nullptr || readers.size() != 1) {
     return false;
   }
-  PlanNode& sink = plan.nodes[ends.front()];
-  PlanNode& source = plan.nodes[ends.back()];
+  const NodeId reader = readers.front();
+  const NodeId writer = topic_ends(plan, topic.name, NodeKind::kSink).front();
+  PlanNode& sink = plan.nodes[writer];
+  PlanNode& source = plan.nodes[reader];
   const bool keeps_time =
-      is_sorted || (receives_all_times(plan, topic, sink) && !withholds_later(plan, ends.back()));
-  if (!follows_input(plan, ends.front(), source) || source.factory->timestamp_extractor() ||
+      is_sorted || (receives_all_times(plan, topic, sink) && !withholds_later(plan, reader));
+  if (!follows_input(plan, writer, source) || source.factory->timestamp_extractor() ||
       !keeps_time) {
     return false;
   }
-  make_operator(sink, topic.handover);
-  make_operator(source, std::make_shared<const PassFactory>());
-  sink.assumes_partitioned = true;
-  sink.children = {ends.back()};
+  make_operator(sink, Operator::kPartitionClaim, topic.ends.handover);
+  make_operator(source, Operator::kPass, std::make_shared<const PassFactory>());
+  sink.children = {reader};
   sink.child_names = {source.name};
-  source.parents = {ends.front()};
+  source.parents = {writer};
   return true;
 }
 
 bool allows_handovers(const Plan& plan, const std::string& input) {
   const auto has_count = [](const RepartitionTopic& topic) { return topic.partitions != 0; };
   return reads_only(plan, input) && std::ranges::none_of(plan.nodes, depends_on_task) &&
-         !shares_a_store(plan) && std::ranges::none_of(plan.repartition_topics, has_count);
+         std::ranges::none_of(plan.repartition_topics, has_count);
 }
 
 // Whether the topic is written with the key of `selector`, through a filter that does nothing else.
 bool takes_key_of(const Plan& plan, const RepartitionTopic& topic, NodeId selector) {
   const PlanNode& filter =
-      plan.nodes[plan.nodes[ends_of(plan, topic.name).front()].parents.front()];
+      plan.nodes[plan.nodes[topic_ends(plan, topic.name, NodeKind::kSink).front()].parents.front()];
   return filter.parents == std::vector{selector} && filter.children.size() == 1 &&
-         dynamic_cast<const PassFactory*>(filter.factory.get()) != nullptr;
+         filter.op == Operator::kPass;
 }
 
 }  // namespace
@@ -176,7 +146,7 @@ std::optional<KeyedInput> with_keyed_input(const Topology& topology, const std::
                           [&](const PlanNode& node) { return has_timers(given, node); })) {
     return std::nullopt;
   }
-  const PlanNode& source = given.nodes[ends_of(given, input).front()];
+  const PlanNode& source = given.nodes[topic_ends(given, input, NodeKind::kSource).front()];
   const TimestampExtractor time = source.factory->timestamp_extractor();
   if (source.children.size() != 1 || (time && !time.is_member)) {
     return std::nullopt;
@@ -188,7 +158,8 @@ std::optional<KeyedInput> with_keyed_input(const Topology& topology, const std::
   for (const RepartitionTopic& topic : given.repartition_topics) {
     if (takes_key_of(given, topic, selector) && hand_over(*plan, topic, true)) {
       ++calls;
-    } else if (feeds_plain_count(given, given.nodes[ends_of(given, topic.name).back()])) {
+    } else if (feeds_plain_count(
+                   given, given.nodes[topic_ends(given, topic.name, NodeKind::kSource).back()])) {
       plan->repartition_topics.push_back(topic);
     } else {
       return std::nullopt;

@@ -1,9 +1,7 @@
 #include "operators/app/input_overlap.h"
 
 #include "operators/commit/log_scan.h"
-#include "operators/join/join_planner.h"
-#include "operators/join/table_reader.h"
-#include "operators/plan/record_path.h"
+#include "operators/plan/graph.h"
 
 #include <weir/operators/task_time.h>
 
@@ -68,9 +66,9 @@ class OverlapCheck {
   // Empty if the input is reference data. The join of a stream with a table reports its own misses.
   std::vector<NodeId> stream_sources(NodeId input) const {
     std::vector<NodeId> sources;
-    for (const NodeId id : upstream_of(plan_, input)) {
+    for (const NodeId id : upstream(plan_, input, kAcrossTasks)) {
       const PlanNode& node = plan_.nodes[id];
-      if (node.loads_first) {
+      if (node.input.loads_first) {
         return {};
       }
       if (node.kind == NodeKind::kSource && !node.is_internal) {
@@ -83,7 +81,7 @@ class OverlapCheck {
   // The first input of a keyed function usually sets what the second reads. A windowed join reaches
   // as far as its stores.
   std::int64_t gap_max_ms(const PlanNode& node, std::size_t late) const {
-    if (node.is_keyed_function && late == 0) {
+    if (node.op == Operator::kKeyedFunction && late == 0) {
       return 0;
     }
     const std::vector<std::string>& stores = plan_.nodes[node.parents[late]].read_stores;
@@ -167,7 +165,7 @@ class OverlapCheck {
 // The final rows of a join of tables do not depend on the order of its inputs.
 bool merges_by_time(const PlanNode& node) {
   return node.parents.size() > 1 && node.kind == NodeKind::kProcessor &&
-         dynamic_cast<const CombinedTable*>(node.factory.get()) == nullptr;
+         node.op != Operator::kTableJoin;
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ OrderBoard::OrderBoard(const Plan& plan, const AppOptions& options, Backend& bac
 }
 
 bool OrderBoard::is_wanted() const {
-  return !order_.topics.empty() && options_.repartition_order != "arrival";
+  return order_.is_needed() && options_.repartition_order != "arrival";
 }
 
 void OrderBoard::warn_unordered() const {
@@ -41,10 +41,6 @@ void OrderBoard::warn_unordered() const {
         "a topic is read in order of arrival, because {}; a replay may give other "
         "results, see docs/reference/time.md application={} topic={}",
         reason, options_.application_id, topic);
-  }
-  for (const auto& [name, reason] : order_.inexact) {
-    WEIR_WARN("the results of an operator can differ between runs: {} application={} operator={}",
-              reason, options_.application_id, name);
   }
 }
 
@@ -140,7 +136,7 @@ Result<std::vector<OrderBoard::Times>> OrderBoard::read_times(
                             [&](const auto& name) { return topics.contains(name); });
     Times& times = all[part.component];
     for (const auto& [partition, committed] : offsets) {
-      if ((part.holds || part.stamps) && !plan_.sub_topologies[i].lanes.has_value() &&
+      if (part.is_ordered() && !plan_.sub_topologies[i].lanes.has_value() &&
           std::ranges::binary_search(inputs_[i], partition.topic, {}, &TopicPartition::topic)) {
         const InputProgress progress = progress_of(committed);
         times.seen = std::max(times.seen, progress.seen);

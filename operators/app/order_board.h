@@ -32,9 +32,9 @@ class OrderBoard {
              const InputGrowth& growth);
 
   const OrderPlan& plan() const { return order_; }
-  // Whether the plan has an ordered topic, and weir.repartition.order allows it.
+  // Whether the plan needs event-time order, and weir.repartition.order allows it.
   bool is_wanted() const;
-  // Logs where the plan cannot give equal results in every run.
+  // Logs the topics that should be ordered, but cannot.
   void warn_unordered() const;
 
   // Call with all tasks and lanes of the application, before any of them starts.

@@ -72,9 +72,8 @@ OutputType::Windows shown_topic_windows(const Topology& topology, const std::str
 
 OutputType::Windows shown_store_windows(const Topology& topology, const std::string& store) {
   for (const PlanNode& node : topology.plan().nodes) {
-    const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
-    if (windows != nullptr && std::ranges::count(node.stores, store) > 0) {
-      return recorded_windows(*windows->options().shape);
+    if (node.windows != nullptr && std::ranges::count(node.stores, store) > 0) {
+      return recorded_windows(*node.windows->shape);
     }
   }
   return {};

@@ -46,18 +46,11 @@ PlacementGuard* guard_of_store(const AppCore& core, const SubTopology& part,
 
 // The stores of processors, and those behind assume_partitioned().
 std::set<std::string> stores_with_chosen_keys(const Plan& plan) {
-  std::set<std::string> stores;
-  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
-    const PlanNode& node = plan.nodes[id];
-    if (node.order_use == OrderUse::kProcessor && !node.is_keyed_function) {
+  std::set<std::string> stores =
+      plan.needs_single_tasks ? std::set<std::string>() : stores_behind_claims(plan);
+  for (const PlanNode& node : plan.nodes) {
+    if (node.op == Operator::kProcessor) {
       stores.insert(node.stores.begin(), node.stores.end());
-    }
-    const auto follows = node.assumes_partitioned && !plan.needs_single_tasks ? nodes_from(plan, id)
-                                                                              : std::vector<bool>();
-    for (NodeId later = 0; later < follows.size(); ++later) {
-      if (follows[later]) {
-        stores.insert(plan.nodes[later].stores.begin(), plan.nodes[later].stores.end());
-      }
     }
   }
   return stores;

@@ -1,7 +1,7 @@
 #include "operators/app/pre_aggregation_choice.h"
 
+#include "operators/plan/graph.h"
 #include "operators/plan/order_plan.h"
-#include "operators/plan/record_path.h"
 
 #include <weir/operators/internal/window_plan.h>
 
@@ -13,22 +13,17 @@ namespace {
 // Partial aggregates must be drained before their columns change. Small applications are spared that.
 constexpr std::int32_t kPreAggregatedPartitionsMin = 8;
 
-bool is_stateless_step(const PlanNode& node) {
-  return node.stores.empty() && node.read_stores.empty() && node.kind != NodeKind::kLanes &&
-         node.order_use != OrderUse::kProcessor;
-}
-
 // Other operators before the topic may move timestamps, and those behind it may see its records or
 // the time of its task.
 bool is_only_stateful_step(const Plan& plan, NodeId window) {
-  std::vector<NodeId> others = upstream_of(plan, window);
+  std::vector<NodeId> others = upstream(plan, window, kAcrossTasks);
   for (const SubTopology& part : plan.sub_topologies) {
     if (std::ranges::count(part.nodes, window) > 0) {
       others.insert(others.end(), part.nodes.begin(), part.nodes.end());
     }
   }
   return std::ranges::all_of(
-      others, [&](NodeId id) { return id == window || is_stateless_step(plan.nodes[id]); });
+      others, [&](NodeId id) { return id == window || plan.nodes[id].is_stateless(); });
 }
 
 bool wants_partials(const Plan& plan, NodeId window, const RecordedPlan& recorded,
@@ -38,7 +33,7 @@ bool wants_partials(const Plan& plan, NodeId window, const RecordedPlan& recorde
                                            : topic.partitions >= kPreAggregatedPartitionsMin;
   // A window that is closed by a record instead of a stamp passes on the headers of that record.
   return is_wanted && topic.is_ordered &&
-         plan_order(plan).roles[window] == ReleaseRole::kFollowsStamps &&
+         plan_order(plan).nodes[window].role == ReleaseRole::kFollowsStamps &&
          is_only_stateful_step(plan, window);
 }
 
@@ -49,8 +44,7 @@ NodeFactories choose_pre_aggregations(const Plan& plan, const RecordedPlan& reco
   NodeFactories chosen;
   for (NodeId window = 0; window < plan.nodes.size(); ++window) {
     const PlanNode& node = plan.nodes[window];
-    if (dynamic_cast<const WindowFactoryBase*>(node.factory.get()) == nullptr ||
-        !plan.pre_aggregations.contains(node.stores.front())) {
+    if (node.op != Operator::kWindow || !plan.pre_aggregations.contains(node.stores.front())) {
       continue;
     }
     const auto& offer = plan.pre_aggregations.at(node.stores.front());
@@ -66,8 +60,7 @@ NodeFactories choose_pre_aggregations(const Plan& plan, const RecordedPlan& reco
       continue;
     }
     topic->value_layout = offer->ends.layout.value;
-    const auto sink = std::ranges::find(plan.nodes, reader.topics, &PlanNode::topics);
-    chosen[static_cast<NodeId>(sink - plan.nodes.begin())] =
+    chosen[predecessors(plan, source, kAcrossTasks).front()] =
         offer->ends.make_sink(reader.topics.front());
     chosen[source] = offer->ends.source;
     chosen[window] = offer->windows;

@@ -1,5 +1,7 @@
 #include "operators/calendar/window_shape.h"
+#include "operators/plan/graph.h"
 #include "operators/plan/order_plan.h"
+#include "operators/plan/ordered_stages.h"
 #include "operators/plan/output_windows.h"
 #include "operators/plan/time_plan.h"
 #include "operators/upgrade/plan_registry.h"
@@ -20,15 +22,13 @@ namespace {
 
 // How far before a result the records lie that the node has combined into it.
 std::optional<std::int64_t> lookback_of(const PlanNode& node) {
-  if (const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get())) {
-    const WindowShape& shape = *windows->options().shape;
+  if (node.windows != nullptr) {
+    const WindowShape& shape = *node.windows->shape;
     const bool has_size = shape.kind == WindowKind::kHopping || shape.kind == WindowKind::kCalendar;
     return has_size && !shape.is_processing_time ? std::optional(shape.size_ms + 1) : std::nullopt;
   }
   const bool is_stateless =
-      node.stores.empty() && node.read_stores.empty() && node.lanes == nullptr &&
-      node.order_use != OrderUse::kProcessor && !node.is_keyed_function && !node.loads_first &&
-      !node.factory->timestamp_extractor() && !uses_processing_time(node.factory.get());
+      node.is_stateless() && !node.input.loads_first && !node.factory->timestamp_extractor();
   return is_stateless ? std::optional<std::int64_t>(0) : std::nullopt;
 }
 
@@ -60,15 +60,16 @@ std::function<Timestamp(ByteView)> closing_time_of(const WindowShape& shape) {
 // Whether the sink writes the updates of a table as separate events.
 bool writes_table_updates(const Plan& plan, const PlanNode& sink) {
   std::set<NodeId> seen;
-  for (std::vector<NodeId> open = sink.parents; !sink.writes_table && !open.empty();) {
+  for (std::vector<NodeId> open = sink.parents; !sink.output.writes_table && !open.empty();) {
     const PlanNode& node = plan.nodes[open.back()];
-    const bool is_new = seen.insert(open.back()).second;
+    const NodeId id = open.back();
+    const bool is_new = seen.insert(id).second;
     open.pop_back();
-    if (node.forwards_changes && plan.nodes[node.parents.front()].factory->result_delay_ms() == 0) {
+    if (node.op == Operator::kToStream && !plan.nodes[node.parents.front()].withholds_results()) {
       return true;
     }
     if (is_new) {
-      std::ranges::copy(nodes_that_feed(plan, node), std::back_inserter(open));
+      std::ranges::copy(predecessors(plan, id, kAcrossTopics), std::back_inserter(open));
     }
   }
   return false;
@@ -78,13 +79,13 @@ std::string timing_cause_of(const Plan& plan, const PlanNode& node) {
   if (node.lanes != nullptr) {
     return fmt::format("the handler of lanes '{}' is called again", node.name);
   }
-  if (node.loads_first) {
+  if (node.input.loads_first) {
     return fmt::format("topic {} is loaded completely before the other input", node.topics.front());
   }
-  if (uses_processing_time(node.factory.get())) {
+  if (node.uses_processing_time()) {
     return fmt::format("operator {} uses processing time", node.name);
   }
-  if (node.order_use == OrderUse::kProcessor && !node.is_keyed_function) {
+  if (node.op == Operator::kProcessor) {
     return fmt::format("processor {} may use the clock, or punctuate after each restart",
                        node.name);
   }
@@ -113,8 +114,8 @@ std::vector<std::string> timing_causes_of(const Plan& plan, const OrderPlan& ord
   for (const auto& [topic, reason] : order.unordered) {
     causes.push_back(fmt::format("topic {} is read in order of arrival", topic));
   }
-  for (const auto& [name, reason] : order.inexact) {
-    causes.push_back(fmt::format("operator {} is not exact: {}", name, reason));
+  for (const auto& [id, reason] : order.inexact) {
+    causes.push_back(fmt::format("operator {} is not exact: {}", plan.nodes[id].name, reason));
   }
   if (options.idle_advance_ms > 0) {
     causes.emplace_back("weir.idle.advance.ms advances event time only in a live run");
@@ -131,14 +132,15 @@ std::vector<std::string> timing_causes_of(const Plan& plan, const OrderPlan& ord
 }  // namespace
 
 ReplayPlan plan_replay(const Topology& topology, const AppOptions& options) {
-  const Plan& plan = topology.plan();
+  const Topology staged = with_ordered_stages(topology, options);
+  const Plan& plan = staged.plan();
   const OrderPlan order = plan_order(plan);
   ReplayPlan replay;
   replay.lookback_ms = total_lookback(plan);
-  replay.merges_by_time = !order.topics.empty() ||
-                          std::ranges::any_of(plan.sub_topologies, [](const SubTopology& part) {
-                            return part.source_topics.size() > 1 && !part.stores.empty();
-                          });
+  replay.merges_by_time =
+      order.is_needed() || std::ranges::any_of(plan.sub_topologies, [](const SubTopology& part) {
+        return part.source_topics.size() > 1 && !part.stores.empty();
+      });
   replay.may_repeat_output = options.processing_guarantee == "at_least_once";
   replay.timing_causes = timing_causes_of(plan, order, options);
   for (const PlanStore& store : plan.all_stores()) {
@@ -150,7 +152,7 @@ ReplayPlan plan_replay(const Topology& topology, const AppOptions& options) {
       replay.stores[node.name] = {node.lanes->session_layout, node.lanes->state_layout};
     }
     if (const std::vector<WindowShapePtr> shapes =
-            node.writes_table ? output_windows(plan, node) : std::vector<WindowShapePtr>();
+            node.output.writes_table ? output_windows(plan, node) : std::vector<WindowShapePtr>();
         shapes.size() == 1 && node.layout.key.find("windowed<") != std::string::npos) {
       replay.closing_times[node.topics.front()] = closing_time_of(*shapes.front());
     }

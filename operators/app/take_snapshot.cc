@@ -1,7 +1,6 @@
 #include "operators/app/take_snapshot.h"
 
 #include "operators/commit/guarantee.h"
-#include "operators/plan/join_step.h"
 
 #include <weir/operators/lanes.h>
 #include <weir/runtime/memory_budget.h>
@@ -70,8 +69,7 @@ void set_operator_counts(const Plan& plan, std::span<const OperatorCount> counts
                          std::vector<OperatorSnapshot>& operators) {
   for (const SubTopology& part : plan.sub_topologies) {
     for (const NodeId id : part.lanes.has_value() ? std::vector<NodeId>() : part.nodes) {
-      if (plan.nodes[id].kind != NodeKind::kProcessor ||
-          dynamic_cast<const JoinStepFactory*>(plan.nodes[id].factory.get()) == nullptr) {
+      if (plan.nodes[id].op != Operator::kJoinStep) {
         operators[id].records_in = static_cast<std::int64_t>(counts[id].in);
         operators[id].records_out = static_cast<std::int64_t>(counts[id].out);
       }

@@ -2,6 +2,7 @@
 
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/commit/state_topics.h"
+#include "operators/plan/graph.h"
 
 #include <fmt/format.h>
 
@@ -108,7 +109,19 @@ class Counts {
       waits = waits || !plan_.is_repartition_topic(peer) || (!count && !leaves_out_internal);
       largest = std::max(largest, count);
     }
-    return waits ? std::nullopt : largest;
+    if (waits || !largest.has_value()) {
+      return std::nullopt;
+    }
+    return limits_keys(topic) ? 1 : *largest;
+  }
+
+  // max_keys() compares all keys, so one task must have them.
+  bool limits_keys(const std::string& topic) const {
+    return std::ranges::any_of(plan_.sub_topologies, [&](const SubTopology& reader) {
+      return std::ranges::count(reader.source_topics, topic) > 0 &&
+             any_node(plan_, reader.nodes,
+                      [](const PlanNode& node) { return node.op == Operator::kLimitedAggregate; });
+    });
   }
 
   bool step(bool leaves_out_internal) {

@@ -320,8 +320,14 @@ Status Worker::close_windows() {
     WEIR_TRY(commit());
   }
   for (Task* task : tasks_.tasks()) {
-    WEIR_TRY(
-        task->close_windows(round->stage, core_.order().closing_time(task->id().sub_topology)));
+    if (round->until == kNoTimestamp) {
+      WEIR_TRY(
+          task->close_windows(round->stage, core_.order().closing_time(task->id().sub_topology)));
+    } else if (round->stage == EndOfInput::kAnnouncement) {
+      task->announce_time(round->until);
+    } else {
+      WEIR_TRY(task->advance_stage(round->stage, round->until));
+    }
   }
   if (!tasks_.tasks().empty()) {
     WEIR_TRY(commit());

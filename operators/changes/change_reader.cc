@@ -174,8 +174,8 @@ void ChangeReader::forward_row(ByteView note, const Flow& flow) {
 }
 
 Handle plan_change_reader(const Handle& source, FactoryPtr reader) {
-  return {source.plan,
-          source.plan->add_processor("KSTREAM-MAP-", {source.node}, std::move(reader))};
+  return {source.plan, source.plan->add_processor(Operator::kMap, "KSTREAM-MAP-", {source.node},
+                                                  std::move(reader))};
 }
 
 }  // namespace weir::internal

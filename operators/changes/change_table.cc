@@ -1,4 +1,5 @@
 #include "operators/changes/row_note.h"
+#include "operators/plan/graph.h"
 #include "operators/plan/plan.h"
 
 #include <weir/operators/grouped_stream.h>
@@ -12,12 +13,9 @@
 namespace weir::internal {
 namespace {
 
-// expire_after() is a child with the table's store.
 bool has_expiring_rows(const NodeSlot& slot) {
-  return std::ranges::any_of(slot.plan->nodes[slot.id].children, [&](NodeId id) {
-    const PlanNode& child = slot.plan->nodes[id];
-    return child.measures_time && std::ranges::count(child.stores, slot.stores.front()) > 0;
-  });
+  return any_node(*slot.plan, slot.plan->nodes[slot.id].children,
+                  [](const PlanNode& child) { return child.op == Operator::kExpiry; });
 }
 
 }  // namespace

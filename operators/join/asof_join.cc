@@ -142,12 +142,13 @@ Handle add_asof_join(std::string_view name, const AsofInput& left, const AsofInp
   const std::vector<NodeId> inputs{input_with_shared_time(left.group, prefix + "-left"),
                                    input_with_shared_time(right.group, prefix + "-right")};
   const NodeId join = plan.add_node(
+      Operator::kAsofJoin,
       {planner.add_step({inputs[0]}, prefix + "-this-join"),
        planner.add_step({inputs[1]}, prefix + "-other-join")},
       prefix,
       std::make_shared<JoinFactory<AsofJoin, AsofJoinSpec>>(spec, spec.periods.grace_ms + 1));
   planner.node(join).join_inputs = inputs;
-  planner.node(join).orders_records = true;
+  planner.node(join).traits.grace_ms = spec.periods.grace_ms;
   if (output.kind == JoinKind::kLeft) {
     planner.keep_null_keys(inputs.front());
   }

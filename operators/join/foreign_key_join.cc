@@ -43,7 +43,7 @@ class ForeignKeyEnd : public JoinOperator, public SourceEntry {
         value_(types.value()),
         sink_(wiring.sink(topic)) {
     const std::vector<NodeId>& inputs = slot.plan->nodes[slot.id].join_inputs;
-    const bool is_versioned = slot.plan->nodes[inputs[0]].is_versioned;
+    const bool is_versioned = slot.plan->nodes[inputs[0]].table.is_versioned;
     table_ = open_table_reader(*slot.plan, inputs[0], types.value, wiring);
     bypass_caches(*slot.plan, inputs[0], wiring);
     subscribe(types, wiring.emitter(inputs[0]),
@@ -296,12 +296,12 @@ struct TopicEnds {
 TopicEnds add_message_topic(const JoinPlanner& planner, std::vector<NodeId> writers,
                             const std::string& topic, const std::string& suffix,
                             const RecordLayout& layout) {
-  planner.builder().declare_repartition(topic, false, 0, layout);
+  planner.builder().declare_message_topic(topic, layout);
   const TopicEnds ends{
       planner.add_step(std::move(writers), planner.next_name("KTABLE-SINK-", suffix + "-sink")),
       planner.add_step({}, planner.next_name("KTABLE-SOURCE-", suffix + "-source"))};
-  planner.node(ends.sink).kind = NodeKind::kSink;
-  planner.node(ends.source).kind = NodeKind::kSource;
+  planner.node(ends.sink).become(Operator::kSink, planner.node(ends.sink).factory);
+  planner.node(ends.source).become(Operator::kSource, planner.node(ends.source).factory);
   for (const NodeId id : {ends.sink, ends.source}) {
     planner.node(id).topics = {topic};
     planner.node(id).is_internal = true;
@@ -348,20 +348,21 @@ Handle add_foreign_key_join(const JoinInput& left, const JoinInput& right, const
   planner.node(responder).join_inputs = {right.handle.node, subscriptions.source};
 
   spec.response_topic = next_name("RESPONSE", "-subscription-response") + "-topic";
-  planner.node(responder).factory =
-      std::make_shared<JoinFactory<ForeignKeyResponder, ForeignKeySpec>>(spec);
+  planner.node(responder).become(
+      Operator::kForeignKeyJoin,
+      std::make_shared<JoinFactory<ForeignKeyResponder, ForeignKeySpec>>(spec));
   const TopicEnds responses = add_message_topic(
       planner, {lookup, responder}, spec.response_topic, "-subscription-response",
       {left.rows.layout.key, compose_layout("response", {right.rows.layout.value})});
-  planner.node(responses.source).follows_left_rows = true;
+  planner.node(responses.source).input.follows_left_rows = true;
 
   const NodeId resolver =
       planner.add_step({responses.source},
                        next_name("RESPONSE-RESOLVER-PROCESSOR", "-subscription-response-resolver"));
   planner.connect_table(resolver, left.handle.node);
-  const NodeId result =
-      builder.add_node({resolver}, planner.next_name("KTABLE-FK-JOIN-OUTPUT-", "-result"),
-                       std::make_shared<JoinFactory<ForeignKeySubscriber, ForeignKeySpec>>(spec));
+  const NodeId result = builder.add_node(
+      Operator::kForeignKeyJoin, {resolver}, planner.next_name("KTABLE-FK-JOIN-OUTPUT-", "-result"),
+      std::make_shared<JoinFactory<ForeignKeySubscriber, ForeignKeySpec>>(spec));
   planner.node(result).join_inputs = {left.handle.node, responses.source};
   builder.keep_table(result, builder.store_name(output.store, "KTABLE-FK-JOIN-OUTPUT-"),
                      output.store);

@@ -74,7 +74,7 @@ Handle add_global_join(const JoinInput& stream, const GlobalTableHandle& table,
   const GlobalJoinSpec spec{
       {stream.types, {global.key, global.value}, output}, table_key, global.store.name};
   const NodeId join = planner.builder().add_processor(
-      "KSTREAM-LEFTJOIN-", {stream.handle.node},
+      Operator::kGlobalLookup, "KSTREAM-LEFTJOIN-", {stream.handle.node},
       std::make_shared<JoinFactory<GlobalJoin, GlobalJoinSpec>>(spec));
   if (output.kind == JoinKind::kLeft) {
     planner.keep_null_keys(join);

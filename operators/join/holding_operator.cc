@@ -70,8 +70,9 @@ Status HoldingOperator::hold(const ErasedRecord& record, const Flow& flow) {
 }
 
 Status HoldingOperator::pass(const Flow& flow) {
+  const Timestamp time = flow.record.timestamp;
   released_ =
-      std::max(released_, flow.record.timestamp - add_or_max(holding_.grace_ms, holding_.lag_ms));
+      std::max(released_, std::min(clock_.admit(time), time - holding_.lag_ms) - holding_.grace_ms);
   return release_.is_paused() ? Status() : release(flow);
 }
 

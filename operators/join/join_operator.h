@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/plan/plan.h"
+#include "operators/task/node_clock.h"
 
 #include <weir/operators/internal/join_plan.h>
 #include <weir/operators/internal/store_cache.h>
@@ -48,7 +49,8 @@ inline Flow result_flow(const Flow& cause, const JoinKey& key, Timestamp timesta
 // Threading: confined to the task.
 class JoinOperator : public Node {
  protected:
-  JoinOperator(const NodeSlot& slot, Wiring& wiring) : site_{wiring.task(), slot.name} {}
+  JoinOperator(const NodeSlot& slot, Wiring& wiring)
+      : site_{wiring.task(), slot.name}, clock_(node_clock_of(wiring)) {}
 
   // Runs `body`. An exception follows the error policy; a returned error stops the task.
   template <class Body>
@@ -76,6 +78,7 @@ class JoinOperator : public Node {
   }
 
   NodeSite site_;
+  NodeClock& clock_;
 
  private:
   std::vector<std::unique_ptr<Node>> inlets_;
@@ -110,15 +113,15 @@ class JoinResults {
   std::unique_ptr<ErasedEmitter> emitter_;
 };
 
-// Creates Operator(spec, slot, wiring). The operator may borrow the spec.
-template <class Operator, class Spec>
-class JoinFactory : public NodeFactory {
+// Creates Logic(spec, slot, wiring). The operator may borrow the spec.
+template <class Logic, class Spec, class Base = NodeFactory>
+class JoinFactory : public Base {
  public:
   explicit JoinFactory(Spec spec, std::int64_t delay_ms = 0)
       : spec_(std::move(spec)), delay_ms_(delay_ms) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return std::make_unique<Operator>(spec_, slot, wiring);
+    return std::make_unique<Logic>(spec_, slot, wiring);
   }
   std::int64_t result_delay_ms() const override { return delay_ms_; }
 

@@ -1,8 +1,7 @@
 #include "operators/join/join_planner.h"
 
 #include "operators/join/table_reader.h"
-#include "operators/plan/join_step.h"
-#include "operators/plan/record_path.h"
+#include "operators/plan/graph.h"
 
 #include <fmt/format.h>
 
@@ -10,6 +9,17 @@
 #include <utility>
 
 namespace weir::internal {
+namespace {
+
+// Another node does the work of a step.
+class JoinStepFactory final : public NodeFactory {
+ public:
+  std::unique_ptr<Node> make(const NodeSlot& /*slot*/, Wiring& /*wiring*/) const override {
+    return nullptr;
+  }
+};
+
+}  // namespace
 
 JoinPlanner::JoinPlanner(const JoinInput& left, std::string_view name)
     : builder_(left.handle.plan), name_(name) {
@@ -43,13 +53,14 @@ std::string JoinPlanner::next_name(std::string_view prefix, std::string_view suf
 }
 
 NodeId JoinPlanner::add_step(std::vector<NodeId> parents, std::string name) const {
-  return builder_->add_node(std::move(parents), std::move(name),
+  return builder_->add_node(Operator::kJoinStep, std::move(parents), std::move(name),
                             std::make_shared<JoinStepFactory>());
 }
 
 NodeId JoinPlanner::partition_by_key(const JoinInput& stream, std::string_view suffix) const {
   const NodeId parent = stream.handle.node;
   if (!stream.key_changed) {
+    builder_->offer_crossing(parent, stream.repartition);
     return parent;
   }
   if (stream.types.value == nullptr) {
@@ -79,7 +90,7 @@ void JoinPlanner::connect_table(NodeId reader, NodeId table) const {
 void JoinPlanner::require_partitioning_by_key(NodeId table) const {
   for (const NodeId holder : row_holders(plan(), table)) {
     const PlanNode& owner = node(holder);
-    if (!owner.stores.empty() && !owner.is_versioned &&
+    if (!owner.stores.empty() && !owner.table.is_versioned &&
         plan().store(owner.stores.front()).schema.is_timed()) {
       refuse(
           fmt::format("looks up repartitioned keys in windowed store '{}': join "
@@ -90,8 +101,8 @@ void JoinPlanner::require_partitioning_by_key(NodeId table) const {
 }
 
 void JoinPlanner::keep_null_keys(NodeId id) const {
-  for (const NodeId upstream : upstream_of(plan(), id)) {
-    node(upstream).keeps_null_keys = true;
+  for (const NodeId before : upstream(plan(), id, kAcrossTasks)) {
+    node(before).keeps_null_keys = true;
   }
 }
 
@@ -108,7 +119,7 @@ void add_private_store(PlanBuilder& plan, NodeId id, const std::string& name,
 NodeId input_with_shared_time(const GroupInput& input, const std::string& topic) {
   PlanBuilder& plan = *input.plan;
   const PlanBuilder::Group& group = plan.group(input.group);
-  if (group.key_changed || plan.plan().nodes[group.parent].orders_records) {
+  if (group.key_changed || plan.plan().nodes[group.parent].traits.time == TimeUse::kSorts) {
     return partitioned_input(input, topic, false);
   }
   // Null keys pass, so that the operator counts and reports them.
@@ -116,8 +127,8 @@ NodeId input_with_shared_time(const GroupInput& input, const std::string& topic)
 }
 
 void win_ties(Plan& plan, NodeId id) {
-  for (const NodeId upstream : upstream_of(plan, id)) {
-    plan.nodes[upstream].feeds_joined_table = plan.nodes[upstream].kind == NodeKind::kSource;
+  for (const NodeId before : upstream(plan, id, kAcrossTasks)) {
+    plan.nodes[before].input.feeds_joined_table = true;
   }
 }
 

@@ -1,5 +1,5 @@
 #include "operators/join/join_planner.h"
-#include "operators/plan/record_path.h"
+#include "operators/plan/graph.h"
 
 #include <weir/operators/internal/keyed_node.h>
 
@@ -33,12 +33,11 @@ NodeId keyed_input(const GroupInput& input, const std::string& topic, const Keye
 // Records that leave in_time_order() are behind those of any other input, except reference data.
 void check_ordered_inputs(PlanBuilder& plan, const std::string& name,
                           const std::vector<NodeId>& parents) {
-  const auto orders = [&](NodeId id) {
-    return plan.plan().nodes[id].orders_records && plan.plan().nodes[id].join_inputs.empty();
-  };
+  const auto orders = [&](NodeId id) { return plan.plan().nodes[id].op == Operator::kTimeOrder; };
   const auto loads_first = [&](NodeId id) {
-    return std::ranges::any_of(upstream_of(plan.plan(), id),
-                               [&](NodeId node) { return plan.plan().nodes[node].loads_first; });
+    return std::ranges::any_of(upstream(plan.plan(), id, kAcrossTasks), [&](NodeId node) {
+      return plan.plan().nodes[node].input.loads_first;
+    });
   };
   if (std::ranges::any_of(parents, orders) && std::ranges::none_of(parents, loads_first)) {
     plan.mistake(fmt::format(
@@ -74,9 +73,10 @@ Handle plan_keyed(const std::vector<GroupInput>& inputs, const KeyedStores& stor
     win_ties(plan.plan(), parents.front());
     check_ordered_inputs(plan, name, parents);
   }
-  const NodeId node = plan.add_node(parents, name, std::move(factory));
-  plan.set_order_use(node, OrderUse::kProcessor);
-  plan.plan().nodes[node].is_keyed_function = true;
+  const NodeId node = plan.add_node(Operator::kKeyedFunction, parents, name, std::move(factory));
+  Traits& traits = plan.plan().nodes[node].traits;
+  traits.grace_ms = options.grace_ms;
+  traits.depends_on_task = parents.size() > 1 || traits.delay_ms > 0;
   if (options.has_state) {
     plan.add_store(node, name, stores.state, false);
   }

@@ -189,7 +189,7 @@ class TwoStreamJoin final : public WindowedJoin {
     const JoinKind kind = spec_.output.kind;
     const bool is_outer =
         kind == JoinKind::kOuter || (kind == JoinKind::kLeft && record.side == kLeftSide);
-    time_ = std::max(time_, site_.task.time_of(flow));
+    time_ = std::max(time_, clock_.admit(site_.task.time_of(flow)));
     bounds_.make_room();
     if (record.value == nullptr) {
       return drop(DropReason::kNullValue, flow);
@@ -197,7 +197,7 @@ class TwoStreamJoin final : public WindowedJoin {
     if (record.key.object == nullptr) {
       return is_outer ? keep_or_emit(record, flow) : drop(DropReason::kNullKey, flow);
     }
-    if (timestamp == time_ && starts_release(record.side)) {
+    if (timestamp >= time_ && starts_release(record.side)) {
       unmatched_->begin_release(time_);
       WEIR_TRY(release_unmatched(kByRecord, flow));
     }
@@ -275,7 +275,7 @@ class SelfJoin final : public WindowedJoin {
       return drop(record.value == nullptr ? DropReason::kNullValue : DropReason::kNullKey, flow);
     }
     const Timestamp timestamp = flow.record.timestamp;
-    time_ = std::max(time_, timestamp);
+    time_ = std::max(time_, clock_.admit(timestamp));
     WEIR_TRY(join_partners(record, flow, [](Timestamp /*partner*/) { return Status(); }));
     bool joins_itself = timestamp > shift_time(time_, 1 - spec_.retention_ms());
     const auto join_itself = [&] {

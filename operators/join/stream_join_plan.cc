@@ -48,11 +48,11 @@ class StreamJoinPlan {
       add_private_store(planner_.builder(), parents[0], spec_.unmatched_store, rows);
       planner_.node(parents[1]).read_stores.push_back(spec_.unmatched_store);
     }
-    const NodeId join = planner_.builder().add_node(
-        parents, planner_.next_name("KSTREAM-MERGE-", "-merge"), stream_join_factory(spec_));
+    const NodeId join = planner_.builder().add_node(Operator::kStreamJoin, parents,
+                                                    planner_.next_name("KSTREAM-MERGE-", "-merge"),
+                                                    stream_join_factory(spec_));
     planner_.node(join).join_inputs = inputs;
-    planner_.node(join).takes_events = true;
-    planner_.node(join).measures_time = true;
+    planner_.node(join).traits.grace_ms = spec_.grace_ms;
     if (spec_.emit_interval_ms > 0 && !spec_.unmatched_store.empty()) {
       planner_.node(join).warning =
           "emit_interval follows the wall clock, so a replay can release other records without a "

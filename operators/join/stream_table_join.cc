@@ -25,15 +25,15 @@ struct StreamTableSpec : JoinSpec {
 // The source of a table that is read from a topic and could load first.
 std::optional<NodeId> source_of_table(const Plan& plan, NodeId table) {
   const PlanNode& node = plan.nodes[table];
-  if (node.is_versioned || node.parents.size() != 1) {
+  if (node.table.is_versioned || node.parents.size() != 1) {
     return std::nullopt;
   }
   const PlanNode& parent = plan.nodes[node.parents.front()];
-  if (!node.stores_input_bytes) {
-    const bool maps_rows = dynamic_cast<const MappedTableFactory*>(node.factory.get()) != nullptr;
-    return maps_rows ? source_of_table(plan, node.parents.front()) : std::nullopt;
+  if (node.op != Operator::kTable) {
+    return node.op == Operator::kMapTable ? source_of_table(plan, node.parents.front())
+                                          : std::nullopt;
   }
-  return parent.kind == NodeKind::kSource && !parent.loads_first
+  return parent.kind == NodeKind::kSource && !parent.input.loads_first
              ? std::optional(node.parents.front())
              : std::nullopt;
 }
@@ -185,7 +185,7 @@ class GraceJoin final : public StreamTableJoin {
     if (flow.record.timestamp <= time_ - grace_ms_) {
       release_.finish();
     }
-    time_ = std::max(time_, flow.record.timestamp);
+    time_ = std::max(time_, clock_.admit(flow.record.timestamp));
     if (flow.record.timestamp < time_ - grace_ms_) {
       return join(key, value, flow);
     }
@@ -232,7 +232,7 @@ void add_grace_buffer(const JoinPlanner& planner, NodeId join, const JoinInput& 
   if (grace_ms < 0 || grace_ms > kJoinDurationMsMax) {
     planner.refuse(
         fmt::format("has a grace period of {} ms: use 0 to {}", grace_ms, kJoinDurationMsMax));
-  } else if (!planner.node(node.join_inputs.back()).is_versioned) {
+  } else if (!planner.node(node.join_inputs.back()).table.is_versioned) {
     planner.refuse("has a grace period, but its table is not versioned: use a VersionedStore");
   } else if (table.schema.retention_ms < grace_ms) {
     planner.refuse(fmt::format(
@@ -265,8 +265,10 @@ Handle add_stream_table_join(const JoinInput& stream, const JoinInput& table,
   }
   const bool is_left = output.kind == JoinKind::kLeft;
   const NodeId join = planner.builder().add_node(
-      {parent}, planner.next_name(is_left ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-", ""), factory);
+      Operator::kTableLookup, {parent},
+      planner.next_name(is_left ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-", ""), factory);
   planner.node(join).join_inputs = {parent, table.handle.node};
+  planner.node(join).traits.grace_ms = spec.grace_ms;
   planner.connect_table(join, table.handle.node);
   win_ties(planner.plan(), table.handle.node);
   if (stream.key_changed) {

@@ -67,7 +67,7 @@ class TableJoin final : public JoinOperator {
         sides_(open_sides(spec, *slot.plan, slot.id, wiring)) {
     for (std::size_t side = 0; side < 2; ++side) {
       const NodeId table = slot.plan->nodes[slot.id].join_inputs[side];
-      const bool is_versioned = slot.plan->nodes[table].is_versioned;
+      const bool is_versioned = slot.plan->nodes[table].table.is_versioned;
       bypass_caches(*slot.plan, table, wiring);
       subscribe(side == 0 ? spec.left : spec.right, wiring.emitter(table),
                 [this, side, is_versioned](const ErasedRecord& change, const Flow& flow) {
@@ -115,7 +115,7 @@ class TableJoin final : public JoinOperator {
   std::array<std::unique_ptr<TableReader>, 2> sides_;
 };
 
-class TableJoinFactory final : public JoinFactory<TableJoin, JoinSpec>, public CombinedTable {
+class TableJoinFactory final : public JoinFactory<TableJoin, JoinSpec, CombinedTable> {
  public:
   using JoinFactory::JoinFactory;
 
@@ -147,10 +147,10 @@ Handle add_table_join(const JoinInput& left, const JoinInput& right, const JoinO
   planner.connect_table(of_right, left.handle.node);
   planner.connect_table(of_left, right.handle.node);
   const NodeId join = builder.add_node(
-      {of_left, of_right}, name,
+      Operator::kTableJoin, {of_left, of_right}, name,
       std::make_shared<TableJoinFactory>(JoinSpec{left.types, right.types, output}));
   planner.node(join).join_inputs = {left.handle.node, right.handle.node};
-  planner.node(join).is_versioned = false;
+  planner.node(join).table.is_versioned = false;
   if (!output.store.name.empty()) {
     builder.keep_table(join, std::string(output.store.name), output.store);
   } else if (reads_ahead(planner.plan(), join)) {

@@ -1,5 +1,6 @@
 #include "operators/join/table_reader.h"
 
+#include "operators/plan/graph.h"
 #include "operators/task/store_lateness.h"
 
 #include <weir/runtime/endian.h>
@@ -7,7 +8,6 @@
 #include <weir/state/versioned_store.h>
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace weir::internal {
@@ -117,23 +117,15 @@ std::unique_ptr<TableReader> open_stored_table(state::KeyValueStore& store, Serd
 }
 
 bool holds_rows(const Plan& plan, const PlanNode& node) {
-  return node.stores.empty() ? node.deferred_store.has_value()
+  return node.stores.empty() ? node.table.deferred_store.has_value()
                              : !plan.store(node.stores.front()).is_buffer;
-}
-
-void collect_ancestors(const Plan& plan, NodeId node, std::set<NodeId>& found) {
-  if (found.insert(node).second) {
-    for (const NodeId parent : plan.nodes[node].parents) {
-      collect_ancestors(plan, parent, found);
-    }
-  }
 }
 
 bool delays_changes(const Plan& plan, NodeId table) {
   const PlanNode& node = plan.nodes[table];
   if (!node.stores.empty()) {
     const PlanStore& store = plan.store(node.stores.front());
-    return store.is_buffer || (store.schema.is_timed() && !node.is_versioned);
+    return store.is_buffer || (store.schema.is_timed() && !node.table.is_versioned);
   }
   return !holds_rows(plan, node) && std::ranges::any_of(node.parents, [&](NodeId parent) {
     return delays_changes(plan, parent);
@@ -148,13 +140,14 @@ std::unique_ptr<TableReader> open_table_reader(const Plan& plan, NodeId table, S
   if (holds_rows(plan, node)) {
     return open_stored_table(wiring.store(node.stores.front()).store(), value, wiring.task());
   }
-  if (const auto* combined = dynamic_cast<const CombinedTable*>(node.factory.get())) {
-    return combined->open_reader(plan, table, wiring);
+  if (node.op == Operator::kTableJoin) {
+    return static_cast<const CombinedTable&>(*node.factory).open_reader(plan, table, wiring);
   }
-  if (const auto* mapped = dynamic_cast<const MappedTableFactory*>(node.factory.get())) {
+  if (node.op == Operator::kMapTable) {
+    const auto& mapped = static_cast<const MappedTableFactory&>(*node.factory);
     return std::make_unique<MappedTableReader>(
-        open_table_reader(plan, node.parents.front(), mapped->input_serde(), wiring),
-        mapped->make_function({wiring.task(), node.name}));
+        open_table_reader(plan, node.parents.front(), mapped.input_serde(), wiring),
+        mapped.make_function({wiring.task(), node.name}));
   }
   return open_table_reader(plan, node.parents.front(), value, wiring);
 }
@@ -177,11 +170,10 @@ void bypass_caches(const Plan& plan, NodeId table, Wiring& wiring) {
 }
 
 bool is_read_ahead(const Plan& plan, NodeId table, NodeId other) {
-  std::set<NodeId> ancestors;
-  collect_ancestors(plan, other, ancestors);
+  const std::vector<NodeId> ancestors = upstream(plan, other, kWithinTask);
   return delays_changes(plan, table) ||
          std::ranges::any_of(row_holders(plan, table),
-                             [&](NodeId holder) { return ancestors.contains(holder); });
+                             [&](NodeId holder) { return contains(ancestors, holder); });
 }
 
 }  // namespace weir::internal

@@ -25,10 +25,9 @@ class TableReader {
   virtual state::KeyValueStore* hashed_store() { return nullptr; }
 };
 
-// Implemented by the factory of a table that combines several tables.
-class CombinedTable {
+// The factory of an Operator::kTableJoin.
+class CombinedTable : public NodeFactory {
  public:
-  virtual ~CombinedTable() = default;
   virtual std::unique_ptr<TableReader> open_reader(const Plan& plan, NodeId table,
                                                    Wiring& wiring) const = 0;
 };

@@ -61,10 +61,11 @@ GroupId add_time_order(const GroupInput& input, const StoreDeclaration& rows,
     plan.mistake(fmt::format("in_time_order '{}' has a grace period of {} ms: use 0 to {}", name,
                              spec.grace_ms, kJoinDurationMsMax));
   }
-  const NodeId node = plan.add_node({input_with_shared_time(input, name)}, name,
-                                    std::make_shared<JoinFactory<TimeOrder, TimeOrderSpec>>(
-                                        spec, is_valid ? spec.grace_ms + 1 : 1));
-  plan.plan().nodes[node].orders_records = true;
+  const NodeId node =
+      plan.add_node(Operator::kTimeOrder, {input_with_shared_time(input, name)}, name,
+                    std::make_shared<JoinFactory<TimeOrder, TimeOrderSpec>>(
+                        spec, is_valid ? spec.grace_ms + 1 : 1));
+  plan.plan().nodes[node].traits.grace_ms = spec.grace_ms;
   add_private_store(plan, node, name, rows);
   plan.plan().stores.back().is_buffer = true;
   if (spec.late_topic.has_value()) {

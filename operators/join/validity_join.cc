@@ -94,7 +94,7 @@ class ValidityJoin final : public JoinOperator {
     }
     const Timestamp timestamp = flow.record.timestamp;
     bounds_.make_room();
-    WEIR_TRY(expire(site_.task.time_of(flow)));
+    WEIR_TRY(expire(clock_.admit(site_.task.time_of(flow))));
     if (time_ != nullptr && timestamp < horizon()) {
       site_.task.late_records().add(
           {LateKind::kJoin, store_name_, *time_ - timestamp, spec_.validity.grace_ms});
@@ -254,7 +254,6 @@ void add_validity_stores(const JoinPlanner& planner, NodeId join, const std::str
   keys.schema.parameters =
       fmt::format("a join {}{}", spec.is_bounded() ? "with bounds" : "without bounds",
                   spec.has_unique_left ? " and unique left records" : "");
-  planner.node(join).takes_events = true;
   planner.builder().add_store(join, prefix + "-join-keys", keys, false);
   planner.plan().stores.back().is_keyed_by_record = false;  // it cannot move without the others
   add_private_store(planner.builder(), join, prefix + "-join-records", rows);
@@ -287,9 +286,10 @@ Handle add_validity_join(const JoinInput& left, const JoinInput& right, const Jo
   const ValidityJoinSpec spec{{left.types, right.types, output}, validity, options.unique_left};
   const std::string name = planner.next_name("KSTREAM-JOIN-", "");
   const NodeId join = planner.builder().add_node(
-      sides, name, std::make_shared<JoinFactory<ValidityJoin, ValidityJoinSpec>>(spec));
+      Operator::kValidityJoin, sides, name,
+      std::make_shared<JoinFactory<ValidityJoin, ValidityJoinSpec>>(spec));
   planner.node(join).join_inputs = inputs;
-  planner.node(join).measures_time = spec.is_bounded();
+  planner.node(join).traits.time = spec.is_bounded() ? TimeUse::kMeasures : TimeUse::kNone;
   StoreDeclaration rows = left.rows;
   rows.layout.value = compose_layout("either", {rows.layout.value, right.rows.layout.value});
   add_validity_stores(planner, join, name, spec, rows);

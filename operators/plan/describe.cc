@@ -162,7 +162,8 @@ class Describer {
         break;
       case NodeKind::kSink:
         if (node.topics.empty()) {
-          out += fmt::format("    Sink: {} (extractor class: {})\n", node.name, node.chooser);
+          out +=
+              fmt::format("    Sink: {} (extractor class: {})\n", node.name, node.output.chooser);
         } else {
           out += fmt::format("    Sink: {} (topic: {})\n", node.name, node.topics.front());
         }

@@ -1,6 +1,6 @@
 #include "operators/plan/input_uses.h"
 
-#include "operators/plan/record_path.h"
+#include "operators/plan/graph.h"
 
 #include <weir/operators/lanes.h>
 
@@ -31,14 +31,14 @@ void follow_source(const Plan& plan, NodeId source, InputUse& use) {
     if (is_output && follows_state) {
       use.outputs.insert(node.topics.begin(), node.topics.end());
     }
-    const std::vector<NodeId> fed = nodes_fed_by(plan, node);
+    const std::vector<NodeId> fed = successors(plan, id, kAllEdges);
     const bool takes_events = fed.empty() || is_output || !states.empty() ||
                               !node.join_inputs.empty() || node.kind == NodeKind::kLanes;
-    if (takes_events && !follows_state && !node.stores_input_bytes) {
+    if (takes_events && !follows_state && node.op != Operator::kTable) {
       use.is_table = false;
     }
     for (const NodeId next : fed) {
-      const Place place{next, follows_state || !states.empty() || node.stores_input_bytes};
+      const Place place{next, follows_state || !states.empty() || node.op == Operator::kTable};
       if (seen.insert(place).second) {
         open.push_back(place);
       }
@@ -61,7 +61,7 @@ std::map<std::string, InputUse> input_uses(const Plan& plan) {
       }
       InputUse& use = uses.try_emplace(topic, InputUse{.is_table = true}).first->second;
       follow_source(plan, id, use);
-      use.is_table = use.is_table || node.loads_first;
+      use.is_table = use.is_table || node.input.loads_first;
       use.has_payload_time =
           use.has_payload_time || static_cast<bool>(node.factory->timestamp_extractor());
     }

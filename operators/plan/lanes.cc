@@ -1,3 +1,4 @@
+#include "operators/plan/graph.h"
 #include "operators/plan/plan.h"
 
 #include <weir/operators/internal/plan_builder.h>
@@ -22,6 +23,15 @@ namespace {
 bool says_what_the_plan_says(const SessionProcessorOptions& options) {
   return !options.group.empty() || !options.topics.empty() || !options.outputs.empty() ||
          options.extractor;
+}
+
+// The task before lanes with timers orders their input. Waiting for the sessions of earlier lanes is
+// accepted only if the order can show.
+bool wants_ordered_input(const Plan& plan, NodeId parent, bool key_changed,
+                         const LanesStage& stage) {
+  const auto is_lanes = [](const PlanNode& node) { return node.op == Operator::kLanes; };
+  return !stage.has_timers && (key_changed || !stage.state_serde.empty() ||
+                               !any_node(plan, upstream(plan, parent, kAcrossTasks), is_lanes));
 }
 
 // A session processor runs the lanes, so they have no object in a task.
@@ -53,15 +63,24 @@ NodeId PlanBuilder::add_lanes(std::string_view name, NodeId parent, bool key_cha
                     name));
   }
   const PlanNode& from = plan_->nodes[parent];
-  if (key_changed || from.kind != NodeKind::kSource || from.topics.size() != 1 ||
-      from.factory->timestamp_extractor()) {
+  const bool reads_parent = !key_changed && from.kind == NodeKind::kSource &&
+                            from.topics.size() == 1 && !from.factory->timestamp_extractor();
+  const bool wants_order = wants_ordered_input(*plan_, parent, key_changed, *stage);
+  const bool has_several_writers = key_changed || (reads_parent && from.is_internal);
+  if (!reads_parent) {
     parent = add_repartition_nodes(fmt::format("{}-sessions", name), false, 0, parent, before);
   }
-  const NodeId node = add_node({parent}, std::string(name), std::make_shared<const LanesFactory>());
-  plan_->nodes[node].kind = NodeKind::kLanes;
+  const NodeId node = add_node(Operator::kLanes, {parent}, std::string(name),
+                               std::make_shared<const LanesFactory>());
   plan_->nodes[node].lanes = std::move(stage);
+  // The only writer of a session can order its records. Otherwise they need a task that does.
+  if (wants_order && (has_several_writers || !reads_parent)) {
+    const NodeId sorter =
+        has_several_writers ? node : predecessors(*plan_, parent, kAcrossTasks).front();
+    plan_->nodes[sorter].traits.order = OrderUse::kAlways;
+  }
   const std::string topic = fmt::format("{}-repartition", name);
-  declare_repartition(topic, false, 0, behind.layout);
+  declare_repartition(topic, false, 0, behind);
   add_internal_sink(topic + "-sink", topic, node, behind);
   return add_internal_source(topic + "-source", topic, behind.source);
 }
@@ -76,11 +95,10 @@ void PlanBuilder::separate_lanes() {
     if (plan_->nodes[shared].children.size() == 1) {
       continue;
     }
-    const NodeId own =
-        add_node({}, plan_->nodes[id].name + "-source", plan_->nodes[shared].factory);
+    const NodeId own = add_node(Operator::kSource, {}, plan_->nodes[id].name + "-source",
+                                plan_->nodes[shared].factory);
     std::erase(plan_->nodes[shared].children, id);
     PlanNode& source = plan_->nodes[own];
-    source.kind = NodeKind::kSource;
     source.topics = plan_->nodes[shared].topics;
     source.is_internal = plan_->nodes[shared].is_internal;
     source.key = plan_->nodes[shared].key;
@@ -101,7 +119,7 @@ void PlanBuilder::shorten_lanes() {
       continue;
     }
     const NodeId sink = lanes.children.front();
-    const NodeId source = sink + 1;  // as add_lanes() makes them
+    const NodeId source = successors(*plan_, sink, kAcrossTasks).front();
     const std::vector<NodeId> behind = plan_->nodes[source].children;
     const auto is_topic = [this](NodeId child) {
       const PlanNode& node = plan_->nodes[child];

@@ -2,9 +2,11 @@
 
 #include "operators/plan/plan.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -15,7 +17,19 @@ namespace weir::internal {
 enum class ReleaseRole : std::uint8_t {
   kNone,
   kFeeds,          // its buffered results must reach the operator that withholds them
-  kFollowsStamps,  // also, its time follows the stamps of the task
+  kFollowsTask,    // also, its time follows the records of its task
+  kFollowsStamps,  // or those of all connected tasks
+};
+
+// How a node's time relates to the stamps.
+struct NodeRelease {
+  ReleaseRole role = ReleaseRole::kNone;
+  std::int64_t lag_ms = 0;  // how far it follows behind them
+  // If records reach it late and out of order: a record advances it to at most this far behind them.
+  std::optional<std::int64_t> record_lag_ms = {};
+  // Its records may be far behind the stamps, as after a function that moves timestamps. It is
+  // therefore advanced only to release something, and no longer once such a record has come.
+  bool is_tentative = false;
 };
 
 // Which parts of a plan take part in event-time order (docs/adr/0017-event-time-order.md). Topics
@@ -29,7 +43,7 @@ struct OrderPlan {
     // It has or follows a foreign-key join, whose messages are never ordered, and leads only to
     // tables, which end the same in any order.
     bool converges = false;
-    // Withholds results that a later window needs, and releases them as other tasks advance.
+    // One of its nodes has a ReleaseRole.
     bool releases = false;
     // Shared by the sub-topologies that ordered topics connect; one of their indexes.
     std::size_t component = 0;
@@ -38,18 +52,32 @@ struct OrderPlan {
     std::vector<std::size_t> upstream = {};
     // Those that read the ordered topics that it writes.
     std::vector<std::size_t> readers = {};
+
+    bool is_ordered() const { return holds || stamps || releases; }
   };
 
   std::set<std::string> topics;
   // Of all source topics: decides between records of equal time. Joined tables come first.
   std::map<std::string, std::size_t> ranks;
-  std::vector<Part> parts;         // by sub-topology
-  std::vector<ReleaseRole> roles;  // by NodeId
+  std::vector<Part> parts;           // by sub-topology
+  std::vector<NodeRelease> nodes;    // by NodeId
+  std::vector<std::size_t> part_of;  // by NodeId
   // Topics that the application writes and that should be ordered but cannot, with the reason.
   std::map<std::string, std::string> unordered;
-  // Operators whose results can differ between runs for another reason, with that reason.
-  std::map<std::string, std::string> inexact;
+  // Operators whose results depend on the number of their tasks, with the reason and the remedy.
+  std::map<NodeId, std::string> inexact;
+
+  // Whether any task needs a TaskOrder.
+  bool is_needed() const { return std::ranges::any_of(parts, &Part::is_ordered); }
+  bool is_ordered_sink(const PlanNode& node) const {
+    return node.kind == NodeKind::kSink && node.is_internal && topics.contains(node.topics.front());
+  }
 };
+
+// Whether a record that comes after newer ones may be lost.
+inline bool depends_on_time(const PlanNode& node) {
+  return node.traits.has_deadline || node.withholds_results();
+}
 
 OrderPlan plan_order(const Plan& plan);
 

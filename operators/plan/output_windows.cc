@@ -1,35 +1,12 @@
 #include "operators/plan/output_windows.h"
 
+#include "operators/plan/graph.h"
+
 #include <weir/operators/internal/window_node.h>
 
-#include <algorithm>
-#include <array>
 #include <set>
 
 namespace weir::internal {
-namespace {
-
-// It can give a record any window, as the last step of top_per_window() does.
-bool may_change_keys(const PlanNode& node) {
-  const auto is_named = [&](std::string_view prefix) { return node.name.starts_with(prefix); };
-  return node.is_keyed_function || node.order_use == OrderUse::kProcessor ||
-         std::ranges::any_of(std::array{"KSTREAM-MAP-", "KSTREAM-FLATMAP-", "KSTREAM-KEY-SELECT-"},
-                             is_named);
-}
-
-}  // namespace
-
-std::vector<NodeId> nodes_that_feed(const Plan& plan, const PlanNode& node) {
-  std::vector<NodeId> feeders = node.parents;
-  for (NodeId id = 0; node.kind == NodeKind::kSource && id < plan.nodes.size(); ++id) {
-    const PlanNode& other = plan.nodes[id];
-    if (other.kind == NodeKind::kSink && !other.topics.empty() &&
-        std::ranges::count(node.topics, other.topics.front()) > 0) {
-      feeders.push_back(id);
-    }
-  }
-  return feeders;
-}
 
 std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sink,
                                            RankedWindows ranked) {
@@ -42,16 +19,16 @@ std::vector<WindowShapePtr> output_windows(const Plan& plan, const PlanNode& sin
       continue;
     }
     const PlanNode& node = plan.nodes[id];
-    if (const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get())) {
-      found.push_back(windows->options().shape);
+    if (node.windows != nullptr) {
+      found.push_back(node.windows->shape);
       continue;
     }
     if (node.ranked_windows != nullptr && ranked == RankedWindows::kKnown) {
       found.push_back(node.ranked_windows);
       continue;
     }
-    const std::vector<NodeId> feeders = nodes_that_feed(plan, node);
-    if (may_change_keys(node) || (feeders.empty() && has_time_windows(node))) {
+    const std::vector<NodeId> feeders = predecessors(plan, id, kAcrossTopics);
+    if (node.traits.changes_keys || (feeders.empty() && has_time_windows(node))) {
       return {};  // a function or another program has chosen them
     }
     pending.insert(pending.end(), feeders.begin(), feeders.end());

@@ -12,9 +12,6 @@ inline bool has_time_windows(const PlanNode& node) {
   return node.layout.key.starts_with("windowed<");
 }
 
-// The parents of a node, and the sinks of the topics that it reads.
-std::vector<NodeId> nodes_that_feed(const Plan& plan, const PlanNode& node);
-
 // Whether the results of top_per_window() have the windows that it ranks.
 enum class RankedWindows { kUnknown, kKnown };
 

@@ -63,7 +63,7 @@ void add_node_to(SubTopology& group, NodeId id, const PlanNode& node) {
   group.nodes.push_back(id);
   for (const std::string& topic : node.topics) {
     add_unique(node.kind == NodeKind::kSource ? group.source_topics : group.sink_topics, topic);
-    if (node.feeds_joined_table) {
+    if (node.kind == NodeKind::kSource && node.input.feeds_joined_table) {
       add_unique(group.table_topics, topic);
     }
   }
@@ -81,6 +81,24 @@ std::string_view intern_name(std::string_view name) {
   // Never destroyed: the views that it gave out live as long as the process.
   static NameTable& table = *new NameTable;
   return table.intern(name);
+}
+
+PlanNode::PlanNode(Operator which, std::string called, FactoryPtr made_by)
+    : name(std::move(called)) {
+  become(which, std::move(made_by));
+}
+
+void PlanNode::become(Operator which, FactoryPtr made_by) {
+  WEIR_ASSERT(made_by != nullptr);
+  op = which;
+  kind = op == Operator::kSource  ? NodeKind::kSource
+         : op == Operator::kSink  ? NodeKind::kSink
+         : op == Operator::kLanes ? NodeKind::kLanes
+                                  : NodeKind::kProcessor;
+  factory = std::move(made_by);
+  windows = factory->windows();
+  traits = traits_of(op);
+  traits.delay_ms = factory->result_delay_ms();
 }
 
 bool Plan::is_repartition_topic(std::string_view topic) const {
@@ -140,7 +158,7 @@ std::vector<SubTopology> cut_into_sub_topologies(const Plan& plan) {
 }
 
 bool has_versioned_input(const NodeSlot& slot) {
-  return slot.plan->nodes[slot.parents.front()].is_versioned;
+  return slot.plan->nodes[slot.parents.front()].table.is_versioned;
 }
 
 bool keeps_null_keys(const NodeSlot& slot) {

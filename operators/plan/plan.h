@@ -21,6 +21,7 @@ struct WindowShape;
 
 using NodeFactories = std::map<NodeId, FactoryPtr>;
 
+// What describe() calls a node.
 enum class NodeKind { kSource, kProcessor, kSink, kLanes };
 
 struct PlanStore {
@@ -38,74 +39,97 @@ struct PlanStore {
   std::shared_ptr<const ColumnSummary> columns = {};  // null unless it has the rows of Columns
 };
 
-// How the records of a user's topic are read outside a task.
-struct InputDecoding {
+// Of a source.
+struct InputFields {
+  // How the records of a user's topic are read outside a task.
   RecordProbe probe;
-  RowType row_type = {};         // of a stream
-  bool has_packed_rows = false;  // see with_packed_rows()
+  RowType row_type = {};            // of a stream
+  bool has_packed_rows = false;     // see with_packed_rows()
+  bool has_context_keys = false;    // see SourceDeclaration
+  bool loads_first = false;         // kLoadFirst
+  bool feeds_joined_table = false;  // its records win ties; also set behind the source
+  bool follows_left_rows = false;   // its records are sent to their row's partition
 };
 
-// One node of the logical plan. Topics are named as in describe(): internal ones without the
-// application id.
-struct PlanNode {
-  NodeKind kind = NodeKind::kProcessor;
-  std::string name;
-  std::vector<NodeId> parents;
-  std::vector<NodeId> children;
-  std::vector<std::string> child_names;  // filled in by PlanBuilder::build()
-  std::vector<std::string> topics;       // kSource: one or more; kSink: one, none if records choose
-  bool is_internal = false;              // an end of a repartition topic
-  std::string chooser;                   // kSink without a topic: what chooses
-  std::vector<std::string> stores;
-  TypeInfo key;  // of a source or sink of a user's topic
-  TypeInfo value;
-  RecordLayout layout = {};
-  ContextSerdes context_serdes = {};  // of a sink to users' topics
-  FactoryPtr factory;                 // never null
-  InputDecoding input;                // of a source of a user's topic
-  LanesPtr lanes;                     // kLanes
-  OrderUse order_use = OrderUse::kIfStateful;
-  bool has_context_keys = false;     // kSource: see SourceDeclaration
-  bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source
-  bool follows_key_change = false;   // a processor with stores whose input was not repartitioned
-  bool is_keyed_function = false;    // GroupedStream::process()
-  bool orders_records = false;       // GroupedStream::in_time_order() or join_asof()
-  bool measures_time = false;  // it compares the timestamps of records, without being a window
-  bool limits_rate = false;    // suppress() until a time limit
-  bool takes_events = false;   // it aggregates or joins each record as a new event
-  bool maps_values = false;    // it forwards one record with the same key for each input
-  std::string warning;         // logged when the application starts
+// Of a sink to users' topics.
+struct OutputFields {
+  std::string chooser;  // without a topic: what chooses
+  ContextSerdes context_serdes = {};
+  bool writes_table = false;  // its last record for each key is a table's row
+};
 
-  // The last step of top_per_window() gives its keys these windows again.
-  std::shared_ptr<const WindowShape> ranked_windows = {};
-
-  // Tables.
-  bool forwards_changes = false;    // to_stream() or emit_on_change()
-  bool changes_are_events = false;  // the program has declared that
-  bool writes_table = false;        // kSink: its last record for each key is a table's row
-  bool loads_first = false;         // kSource: kLoadFirst
-  bool stores_input_bytes = false;  // a table of a topic, whose values are compared as bytes
+// Of a table, or of the stream of its changes.
+struct TableFields {
   bool sends_old_values = false;
   // A store that the table gets when something asks for its old values.
   std::optional<PlanStore> deferred_store;
   // Its changes come from a versioned store and may be out of order.
   bool is_versioned = false;
+  bool bypasses_cache = false;      // it forwards every update
+  bool changes_are_events = false;  // the program has declared that
+};
+
+// One node of the logical plan. Topics are named as in describe(): internal ones without the
+// application id.
+struct PlanNode {
+  // `made_by` is never null.
+  PlanNode(Operator which, std::string called, FactoryPtr made_by);
+
+  // Keeps the name and the edges.
+  void become(Operator which, FactoryPtr made_by);
+  bool withholds_results() const { return traits.delay_ms > 0; }
+  // Its results for a record depend on nothing but that record.
+  bool is_stateless() const {
+    return stores.empty() && read_stores.empty() && !traits.changes_times;
+  }
+  bool depends_on_order() const {
+    return traits.order == OrderUse::kIfStateful
+               ? !stores.empty() || table.deferred_store.has_value()
+               : traits.order == OrderUse::kAlways;
+  }
+  bool uses_processing_time() const { return op == Operator::kWindow && traits.changes_times; }
+
+  Operator op = Operator::kPass;
+  NodeKind kind = NodeKind::kProcessor;
+  Traits traits = {};
+  std::string name;
+  FactoryPtr factory;
+  std::vector<NodeId> parents;
+  std::vector<NodeId> children;
+  std::vector<std::string> child_names;  // filled in by PlanBuilder::build()
+  std::vector<std::string> stores;
+  std::string warning;              // logged when the application starts
+  bool follows_key_change = false;  // a processor with stores whose input was not repartitioned
+  // How its results could cross a repartition topic; null if nothing has offered that.
+  std::shared_ptr<const RepartitionFactories> crossing = {};
+
+  // Sources and sinks.
+  std::vector<std::string> topics;  // a source has one or more; a sink one, none if records choose
+  bool is_internal = false;         // an end of a repartition topic
+  bool keeps_null_keys = false;     // a repartition sink upstream of a left or outer join
+  TypeInfo key;                     // of a user's topic
+  TypeInfo value;
+  RecordLayout layout = {};
+  InputFields input;
+  OutputFields output;
+
+  TableFields table;
+  LanesPtr lanes;                          // of Operator::kLanes
+  const WindowOptions* windows = nullptr;  // of Operator::kWindow; the factory owns them
+  // The last step of top_per_window() gives its keys these windows again.
+  std::shared_ptr<const WindowShape> ranked_windows = {};
 
   // Joins.
   std::vector<NodeId> join_inputs;       // the nodes that the operator reads, left first
   std::vector<std::string> read_stores;  // stores of other nodes
-  bool keeps_null_keys = false;          // a repartition sink upstream of a left or outer join
-  bool feeds_joined_table = false;       // kSource
-  bool follows_left_rows = false;        // kSource: its records are sent to their row's partition
 };
 
 struct RepartitionTopic {
   std::string name;             // "<x>-repartition"
   std::int32_t partitions = 0;  // 0: derived from the upstream topics
   RecordLayout layout = {};
-  bool accepts_any_time = false;  // the changelogs of its reader set the limit instead
-  FactoryPtr handover = {};       // see RepartitionFactories
-  bool has_optional_field = true;
+  bool accepts_any_time = false;   // the changelogs of its reader set the limit instead
+  RepartitionFactories ends = {};  // empty if it carries the messages of an operator
 };
 
 // Nodes that run in one task; those of lanes in a session processor: a source, the lanes

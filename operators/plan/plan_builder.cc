@@ -1,5 +1,7 @@
+#include "operators/plan/graph.h"
 #include "operators/plan/plan.h"
 #include "operators/plan/record_path.h"
+#include "operators/plan/table_updates.h"
 
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
@@ -15,6 +17,7 @@
 #include <cxxabi.h>
 #include <map>
 #include <memory>
+#include <set>
 
 namespace weir::internal {
 
@@ -50,17 +53,15 @@ void PlanBuilder::check_name(std::string_view what, std::string_view name) {
   }
 }
 
-NodeId PlanBuilder::add_node(std::vector<NodeId> parents, std::string name, FactoryPtr factory) {
-  WEIR_ASSERT(factory != nullptr);
+NodeId PlanBuilder::add_node(Operator op, std::vector<NodeId> parents, std::string name,
+                             FactoryPtr factory) {
   const auto id = static_cast<NodeId>(plan_->nodes.size());
   for (const NodeId parent : parents) {
     plan_->nodes[parent].children.push_back(id);
   }
-  PlanNode node;
-  node.name = std::move(name);
-  node.is_versioned = !parents.empty() && plan_->nodes[parents.front()].is_versioned;
+  PlanNode node(op, std::move(name), std::move(factory));
+  node.table.is_versioned = !parents.empty() && plan_->nodes[parents.front()].table.is_versioned;
   node.parents = std::move(parents);
-  node.factory = std::move(factory);
   plan_->nodes.push_back(std::move(node));
   return id;
 }
@@ -105,55 +106,52 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
       return id;
     }
   }
-  const NodeId id = add_node({}, name, std::move(source.factory));
+  const NodeId id = add_node(Operator::kSource, {}, name, std::move(source.factory));
   PlanNode& node = plan_->nodes[id];
-  node.kind = NodeKind::kSource;
   node.topics = std::move(topics);
   node.key = source.key;
   node.value = source.value;
   node.layout = std::move(source.layout);
-  node.has_context_keys = source.has_context_keys;
+  node.input.has_context_keys = source.has_context_keys;
   node.input.probe = std::move(source.probe);
   node.input.row_type = source.row_type;
   return id;
 }
 
-NodeId PlanBuilder::add_processor(std::string_view prefix, std::vector<NodeId> parents,
+NodeId PlanBuilder::add_processor(Operator op, std::string_view prefix, std::vector<NodeId> parents,
                                   FactoryPtr factory) {
   WEIR_ASSERT(!built_);
-  const NodeId id = add_node(std::move(parents), next_name(prefix), std::move(factory));
-  plan_->nodes[id].maps_values = prefix == "KSTREAM-MAPVALUES-" || prefix == "KSTREAM-PEEK-";
-  return id;
+  return add_node(op, std::move(parents), next_name(prefix), std::move(factory));
 }
 
 NodeId PlanBuilder::add_sink(std::string_view topic, NodeId parent, FactoryPtr factory,
                              TopicTypes types) {
   WEIR_ASSERT(!built_);
   check_name("topic", topic);
-  const NodeId id = add_node({parent}, next_name("KSTREAM-SINK-"), std::move(factory));
-  while (plan_->nodes[parent].maps_values) {
+  const NodeId id =
+      add_node(Operator::kSink, {parent}, next_name("KSTREAM-SINK-"), std::move(factory));
+  while (plan_->nodes[parent].op == Operator::kMapValues) {
     parent = plan_->nodes[parent].parents.front();
   }
   PlanNode& sink = plan_->nodes[id];
-  sink.kind = NodeKind::kSink;
   sink.topics.emplace_back(topic);
   sink.key = types.key;
   sink.value = types.value;
   sink.layout = std::move(types.layout);
-  sink.context_serdes = types.context_serdes;
-  sink.writes_table =
-      plan_->nodes[parent].forwards_changes && !plan_->nodes[parent].changes_are_events;
+  sink.output.context_serdes = types.context_serdes;
+  sink.output.writes_table = plan_->nodes[parent].op == Operator::kToStream &&
+                             !plan_->nodes[parent].table.changes_are_events;
   return id;
 }
 
 NodeId PlanBuilder::add_dynamic_sink(std::string chooser, NodeId parent, FactoryPtr factory,
                                      TopicTypes types) {
   WEIR_ASSERT(!built_);
-  const NodeId id = add_node({parent}, next_name("KSTREAM-SINK-"), std::move(factory));
-  plan_->nodes[id].kind = NodeKind::kSink;
-  plan_->nodes[id].chooser = std::move(chooser);
+  const NodeId id =
+      add_node(Operator::kSink, {parent}, next_name("KSTREAM-SINK-"), std::move(factory));
+  plan_->nodes[id].output.chooser = std::move(chooser);
   plan_->nodes[id].layout = std::move(types.layout);
-  plan_->nodes[id].context_serdes = types.context_serdes;
+  plan_->nodes[id].output.context_serdes = types.context_serdes;
   return id;
 }
 
@@ -163,8 +161,8 @@ NodeId PlanBuilder::add_split(std::string_view name, NodeId parent, FactoryPtr f
   if (!name.empty()) {
     check_name("split", name);
   }
-  return add_node({parent}, name.empty() ? std::move(generated) : std::string(name),
-                  std::move(factory));
+  return add_node(Operator::kFilter, {parent},
+                  name.empty() ? std::move(generated) : std::string(name), std::move(factory));
 }
 
 NodeId PlanBuilder::add_branch(NodeId split, std::string_view branch, std::size_t number,
@@ -174,13 +172,12 @@ NodeId PlanBuilder::add_branch(NodeId split, std::string_view branch, std::size_
   std::string name = plan_->nodes[split].name;
   name += branch.empty() ? std::to_string(number) : std::string(branch);
   check_name("branch", name);
-  return add_node({split}, std::move(name), std::move(factory));
+  return add_node(Operator::kPass, {split}, std::move(name), std::move(factory));
 }
 
 NodeId PlanBuilder::add_internal_source(std::string name, const std::string& topic,
                                         FactoryPtr factory) {
-  const NodeId id = add_node({}, std::move(name), std::move(factory));
-  plan_->nodes[id].kind = NodeKind::kSource;
+  const NodeId id = add_node(Operator::kSource, {}, std::move(name), std::move(factory));
   plan_->nodes[id].topics.push_back(topic);
   plan_->nodes[id].is_internal = true;
   return id;
@@ -188,15 +185,15 @@ NodeId PlanBuilder::add_internal_source(std::string name, const std::string& top
 
 NodeId PlanBuilder::add_internal_sink(std::string name, const std::string& topic, NodeId parent,
                                       const RepartitionFactories& factories) {
-  const NodeId id = add_node({parent}, std::move(name), factories.make_sink(topic));
-  plan_->nodes[id].kind = NodeKind::kSink;
+  const NodeId id =
+      add_node(Operator::kSink, {parent}, std::move(name), factories.make_sink(topic));
   plan_->nodes[id].topics.push_back(topic);
   plan_->nodes[id].is_internal = true;
   return id;
 }
 
 void PlanBuilder::declare_repartition(const std::string& topic, bool generated,
-                                      std::int32_t partitions, const RecordLayout& layout) {
+                                      std::int32_t partitions, const RepartitionFactories& ends) {
   if (generated && require_names_) {
     mistake(
         fmt::format("repartition topic '{}' has a generated name: name the repartition, the "
@@ -206,7 +203,18 @@ void PlanBuilder::declare_repartition(const std::string& topic, bool generated,
   if (plan_->is_repartition_topic(topic)) {
     mistake(fmt::format("two repartition topics are named '{}'", topic));
   }
-  plan_->repartition_topics.push_back({topic, partitions, layout});
+  plan_->repartition_topics.push_back(
+      {.name = topic, .partitions = partitions, .layout = ends.layout, .ends = ends});
+}
+
+void PlanBuilder::declare_message_topic(const std::string& topic, const RecordLayout& layout) {
+  declare_repartition(topic, false, 0, {.make_sink = {}, .source = {}, .layout = layout});
+}
+
+void PlanBuilder::offer_crossing(NodeId stream, const RepartitionFactories& factories) {
+  if (factories.source != nullptr && !factories.may_omit_members) {
+    plan_->nodes[stream].crossing = std::make_shared<const RepartitionFactories>(factories);
+  }
 }
 
 NodeId PlanBuilder::add_repartition_nodes(std::string_view name, bool generated,
@@ -222,11 +230,9 @@ NodeId PlanBuilder::add_repartition_nodes(std::string_view name, bool generated,
     filter_name = topic + "-filter";
     source_name = topic + "-source";
   }
-  declare_repartition(topic, generated, partitions, factories.layout);
-  plan_->repartition_topics.back().handover = factories.handover;
-  plan_->repartition_topics.back().has_optional_field = factories.has_optional_field;
-  const NodeId filter =
-      add_node({parent}, std::move(filter_name), std::make_shared<const PassFactory>());
+  declare_repartition(topic, generated, partitions, factories);
+  const NodeId filter = add_node(Operator::kPass, {parent}, std::move(filter_name),
+                                 std::make_shared<const PassFactory>());
   add_internal_sink(std::move(sink_name), topic, filter, factories);
   return add_internal_source(std::move(source_name), topic, factories.source);
 }
@@ -247,32 +253,22 @@ NodeId PlanBuilder::add_repartition(std::string_view name, std::int32_t partitio
 }
 
 NodeId PlanBuilder::add_partition_claim(NodeId parent, FactoryPtr factory) {
-  const NodeId node = add_processor("KSTREAM-ASSUME-PARTITIONED-", {parent}, std::move(factory));
-  plan_->nodes[node].assumes_partitioned = true;
-  return node;
+  return add_processor(Operator::kPartitionClaim, "KSTREAM-ASSUME-PARTITIONED-", {parent},
+                       std::move(factory));
 }
 
 // The key of such a row does not tell its partition, so the row cannot move when a topic grows.
 void PlanBuilder::pin_claimed_stores() {
-  for (NodeId claim = 0; claim < plan_->nodes.size(); ++claim) {
-    if (!plan_->nodes[claim].assumes_partitioned) {
-      continue;
-    }
-    const std::vector<bool> follows = nodes_from(*plan_, claim);
-    for (PlanStore& store : plan_->stores) {
-      for (NodeId id = 0; id < plan_->nodes.size(); ++id) {
-        if (follows[id] && std::ranges::count(plan_->nodes[id].stores, store.name) > 0) {
-          store.is_keyed_by_record = false;
-        }
-      }
-    }
+  const std::set<std::string> claimed = stores_behind_claims(*plan_);
+  for (PlanStore& store : plan_->stores) {
+    store.is_keyed_by_record = store.is_keyed_by_record && !claimed.contains(store.name);
   }
 }
 
 bool PlanBuilder::has_context_keys(NodeId node) const {
   const PlanNode& last = plan_->nodes[node];
-  return last.has_context_keys ||
-         (!last.assumes_partitioned &&
+  return last.input.has_context_keys ||
+         (last.op != Operator::kPartitionClaim &&
           std::ranges::any_of(last.parents, [this](NodeId id) { return has_context_keys(id); }));
 }
 
@@ -283,7 +279,7 @@ NodeId PlanBuilder::add_key_repartition(const std::string& name, NodeId parent,
     unused = fmt::format("{}-{}", name, number);
   }
   const NodeId source = add_repartition_nodes(unused, false, 0, parent, factories);
-  plan_->nodes[source - 1].keeps_null_keys = true;
+  plan_->nodes[predecessors(*plan_, source, kAcrossTasks).front()].keeps_null_keys = true;
   return source;
 }
 
@@ -328,7 +324,7 @@ void PlanBuilder::add_store(NodeId node, const std::string& name, const StoreDec
   }
   plan_->stores.push_back({name, store.key, store.value, store.layout});
   plan_->stores.back().schema = store.schema;
-  plan_->nodes[node].is_versioned = store.schema.kind == state::StoreKind::kVersioned;
+  plan_->nodes[node].table.is_versioned = store.schema.kind == state::StoreKind::kVersioned;
   plan_->nodes[node].stores.push_back(name);
 }
 
@@ -381,10 +377,12 @@ NodeId PlanBuilder::add_aggregation(GroupId group, bool is_reduce, const StoreDe
     if (named) {
       grouped.shared_repartition = parent;
     }
+  } else {
+    offer_crossing(parent, repartition);
   }
-  const NodeId node = add_node({parent}, std::move(node_name), std::move(factory));
+  const Operator op = factory->windows() == nullptr ? Operator::kAggregate : Operator::kWindow;
+  const NodeId node = add_node(op, {parent}, std::move(node_name), std::move(factory));
   add_store(node, name, store, generated);
-  plan_->nodes[node].takes_events = true;
   return node;
 }
 
@@ -406,26 +404,21 @@ NodeId PlanBuilder::add_table_source(SourceDeclaration source, const StoreDeclar
         store.name.empty() ? plan_->nodes[parent].topics.front() + "-table" : name, parent,
         repartition);
   }
-  const NodeId node = add_node({parent}, next_name("KTABLE-SOURCE-"), std::move(factory));
-  plan_->nodes[node].stores_input_bytes = true;
+  const NodeId node =
+      add_node(Operator::kTable, {parent}, next_name("KTABLE-SOURCE-"), std::move(factory));
   keep_table(node, name, store);
   return node;
 }
 
 void PlanBuilder::load_first(NodeId table) {
   // A table with context keys has two sources: its topic, and a repartition topic.
-  for (NodeId source = plan_->nodes[table].parents.front();;) {
-    plan_->nodes[source].loads_first = true;
-    if (!plan_->nodes[source].is_internal) {
-      return;
-    }
-    const NodeId filter = plan_->nodes[source - 1].parents.front();
-    source = plan_->nodes[filter].parents.front();
+  for (const NodeId id : upstream(*plan_, table, kAcrossTasks)) {
+    plan_->nodes[id].input.loads_first = plan_->nodes[id].kind == NodeKind::kSource;
   }
 }
 
 void PlanBuilder::load_stream_first(NodeId source) {
-  plan_->nodes[source].loads_first = true;
+  plan_->nodes[source].input.loads_first = true;
 }
 
 // A repartition topic loads first if only streams that do are written to it.
@@ -438,9 +431,9 @@ void PlanBuilder::spread_loaded_streams() {
       is_loaded[id] = std::ranges::all_of(node.parents, [&](NodeId in) { return is_loaded[in]; });
     } else if (node.is_internal) {
       is_loaded[id] = topics[node.topics.front()];
-      node.loads_first = node.loads_first || is_loaded[id];
+      node.input.loads_first = node.input.loads_first || is_loaded[id];
     } else {
-      is_loaded[id] = node.loads_first && node.factory->timestamp_extractor();
+      is_loaded[id] = node.input.loads_first && node.factory->timestamp_extractor();
     }
     if (node.kind == NodeKind::kSink && node.is_internal) {
       topics[node.topics.front()] = is_loaded[id];
@@ -451,7 +444,8 @@ void PlanBuilder::spread_loaded_streams() {
 // A stream has a timestamp function, so add_source() refuses to read its topic twice.
 void PlanBuilder::check_loaded_tables() {
   for (const PlanNode& node : plan_->nodes) {
-    if (node.loads_first && node.children.size() > 1 && !node.factory->timestamp_extractor()) {
+    if (node.input.loads_first && node.children.size() > 1 &&
+        !node.factory->timestamp_extractor()) {
       mistake(
           fmt::format("topic '{}' is read with kLoadFirst and a second time, but its records have "
                       "no event time then: read it once and reuse the table",
@@ -461,13 +455,19 @@ void PlanBuilder::check_loaded_tables() {
 }
 
 NodeId PlanBuilder::add_change_stream(std::string_view prefix, NodeId table, FactoryPtr factory) {
-  const NodeId node = add_processor(prefix, {table}, std::move(factory));
-  plan_->nodes[node].forwards_changes = true;
-  return node;
+  return add_processor(Operator::kToStream, prefix, {table}, std::move(factory));
+}
+
+void PlanBuilder::forward_every_update(NodeId table) {
+  if (!bypass_caches_before(*plan_, table)) {
+    mistake(fmt::format(
+        "every_update() of {}: pre_aggregate() merges the updates before it; remove one of the two",
+        operator_text(plan_->nodes[table])));
+  }
 }
 
 void PlanBuilder::mark_changes_as_events(NodeId node) {
-  plan_->nodes[node].changes_are_events = true;
+  plan_->nodes[node].table.changes_are_events = true;
 }
 
 // Kept in a store if it was given a name, else only if something asks for old values.
@@ -475,8 +475,8 @@ void PlanBuilder::keep_table(NodeId node, const std::string& name, const StoreDe
   if (store.name.empty() && store.schema.is_timed()) {
     add_store(node, name, store, true);
   } else if (store.name.empty()) {
-    plan_->nodes[node].deferred_store = PlanStore{name, store.key, store.value, store.layout};
-    plan_->nodes[node].is_versioned = false;
+    plan_->nodes[node].table.deferred_store = PlanStore{name, store.key, store.value, store.layout};
+    plan_->nodes[node].table.is_versioned = false;
   } else {
     add_store(node, name, store, false);
   }
@@ -484,8 +484,8 @@ void PlanBuilder::keep_table(NodeId node, const std::string& name, const StoreDe
 
 void PlanBuilder::add_deferred_store(NodeId node) {
   const PlanNode& table = plan_->nodes[node];
-  if (table.stores.empty() && table.deferred_store.has_value()) {
-    const PlanStore& store = *table.deferred_store;
+  if (table.stores.empty() && table.table.deferred_store.has_value()) {
+    const PlanStore& store = *table.table.deferred_store;
     if (store.value.serde.empty()) {
       mistake(
           fmt::format("table '{}' must be stored, but its values have no serde: specialize "
@@ -506,9 +506,11 @@ NodeId PlanBuilder::add_to_table(NodeId parent, bool key_changed, const StoreDec
     // Kafka generates the topic's name even if the store has one.
     const bool by_store = !store.name.empty() && require_names_;
     parent = add_repartition_nodes(by_store ? name : node_name, !by_store, 0, parent, repartition);
+  } else {
+    offer_crossing(parent, repartition);
   }
-  const NodeId node = add_node({parent}, std::move(node_name), std::move(factory));
-  plan_->nodes[node].stores_input_bytes = true;
+  const NodeId node =
+      add_node(Operator::kTable, {parent}, std::move(node_name), std::move(factory));
   keep_table(node, name, store);
   return node;
 }
@@ -516,7 +518,8 @@ NodeId PlanBuilder::add_to_table(NodeId parent, bool key_changed, const StoreDec
 NodeId PlanBuilder::add_table_processor(std::string_view prefix, NodeId parent,
                                         const StoreDeclaration& store, FactoryPtr factory) {
   WEIR_ASSERT(!built_);
-  const NodeId node = add_node({parent}, next_name(prefix), std::move(factory));
+  const NodeId node =
+      add_node(Operator::kMapTable, {parent}, next_name(prefix), std::move(factory));
   if (!store.name.empty()) {
     add_store(node, std::string(store.name), store, false);
   }
@@ -526,17 +529,17 @@ NodeId PlanBuilder::add_table_processor(std::string_view prefix, NodeId parent,
 NodeId PlanBuilder::add_table_filter(NodeId parent, const StoreDeclaration& store,
                                      FactoryPtr factory) {
   const NodeId node = add_table_processor("KTABLE-FILTER-", parent, store, std::move(factory));
-  plan_->nodes[node].sends_old_values = request_old_values(parent, Materialize::kNever);
+  plan_->nodes[node].table.sends_old_values = request_old_values(parent, Materialize::kNever);
   return node;
 }
 
 // The store of the nearest table that has one tells the old values; tables in between compute them.
 bool PlanBuilder::request_old_values(NodeId node, Materialize materialize) {
   PlanNode& table = plan_->nodes[node];
-  if (table.sends_old_values) {
+  if (table.table.sends_old_values) {
     return true;
   }
-  if (table.stores.empty() && table.deferred_store.has_value()) {
+  if (table.stores.empty() && table.table.deferred_store.has_value()) {
     if (materialize == Materialize::kNever) {
       return false;
     }
@@ -548,13 +551,14 @@ bool PlanBuilder::request_old_values(NodeId node, Materialize materialize) {
       }
     }
   }
-  plan_->nodes[node].sends_old_values = true;
+  plan_->nodes[node].table.sends_old_values = true;
   return true;
 }
 
 GroupId PlanBuilder::add_table_group(NodeId parent, FactoryPtr factory) {
   WEIR_ASSERT(!built_);
-  const NodeId node = add_node({parent}, next_name("KTABLE-SELECT-"), std::move(factory));
+  const NodeId node =
+      add_node(Operator::kRegroup, {parent}, next_name("KTABLE-SELECT-"), std::move(factory));
   request_old_values(parent, Materialize::kIfNeeded);
   return add_group(node, true, true);
 }
@@ -578,25 +582,26 @@ NodeId PlanBuilder::add_table_aggregation(GroupId group, bool is_reduce,
   } else {
     const bool named = !grouped.name.empty();
     const std::string topic = fmt::format("{}-repartition", named ? grouped.name : name);
-    declare_repartition(topic, !named && generated, 0, repartition.layout);
+    declare_repartition(topic, !named && generated, 0, repartition);
     add_internal_sink(std::move(sink_name), topic, grouped.parent, repartition);
     parent = add_internal_source(std::move(source_name), topic, repartition.source);
     if (named) {
       grouped.shared_repartition = parent;
     }
   }
-  const NodeId node = add_node({parent}, std::move(node_name), std::move(factory));
+  const NodeId node =
+      add_node(Operator::kTableAggregate, {parent}, std::move(node_name), std::move(factory));
   add_store(node, name, store, generated);
   return node;
 }
 
 bool PlanBuilder::is_versioned(NodeId table) const {
-  return plan_->nodes[table].is_versioned;
+  return plan_->nodes[table].table.is_versioned;
 }
 
-void PlanBuilder::set_order_use(NodeId node, OrderUse use) {
-  if (use != OrderUse::kNone || !is_versioned(node)) {
-    plan_->nodes[node].order_use = use;
+void PlanBuilder::ignore_order(NodeId node) {
+  if (!is_versioned(node)) {
+    plan_->nodes[node].traits.order = OrderUse::kNone;
   }
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/plan/plan.h"
+#include "operators/plan/order_plan.h"
 
 #include <cstdint>
 #include <span>
@@ -11,6 +11,7 @@ namespace weir::internal {
 
 // Describes the parts of a valid plan that probably give wrong results, each with its remedy.
 // `task_counts` is by sub-topology. Pure.
-std::vector<std::string> plan_warnings(const Plan& plan, std::span<const std::int32_t> task_counts);
+std::vector<std::string> plan_warnings(const Plan& plan, const OrderPlan& order,
+                                       std::span<const std::int32_t> task_counts);
 
 }  // namespace weir::internal

@@ -1,5 +1,7 @@
 #include "operators/plan/record_path.h"
 
+#include "operators/plan/graph.h"
+
 #include <weir/operators/internal/handover_node.h>
 
 #include <fmt/format.h>
@@ -19,32 +21,21 @@ bool has_only_counts_behind(const Plan& plan, const PlanNode& node) {
 
 }  // namespace
 
-std::vector<bool> nodes_from(const Plan& plan, NodeId node) {
-  std::vector<bool> is_reached(plan.nodes.size());
-  for (std::vector<NodeId> open{node}; !open.empty();) {
-    const NodeId id = open.back();
-    open.pop_back();
-    if (!is_reached[id]) {
-      is_reached[id] = true;
-      open.insert(open.end(), plan.nodes[id].children.begin(), plan.nodes[id].children.end());
-    }
-  }
-  return is_reached;
+bool feeds_final_suppress(const Plan& plan, NodeId id) {
+  return any_node(plan, downstream(plan, id, kWithinTask),
+                  [](const PlanNode& node) { return node.op == Operator::kFinalSuppress; });
 }
 
-std::vector<NodeId> nodes_fed_by(const Plan& plan, const PlanNode& node) {
-  std::vector<NodeId> fed = node.children;
-  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
-    const PlanNode& other = plan.nodes[id];
-    const bool reads_topic =
-        node.kind == NodeKind::kSink && other.kind == NodeKind::kSource &&
-        std::ranges::find_first_of(node.topics, other.topics) != node.topics.end();
-    if (reads_topic ||
-        std::ranges::find_first_of(node.stores, other.read_stores) != node.stores.end()) {
-      fed.push_back(id);
+std::set<std::string> stores_behind_claims(const Plan& plan) {
+  std::set<std::string> stores;
+  for (NodeId claim = 0; claim < plan.nodes.size(); ++claim) {
+    if (plan.nodes[claim].op == Operator::kPartitionClaim) {
+      for (const NodeId id : downstream(plan, claim, kWithinTask)) {
+        stores.insert(plan.nodes[id].stores.begin(), plan.nodes[id].stores.end());
+      }
     }
   }
-  return fed;
+  return stores;
 }
 
 bool is_only_counted(const Plan& plan, const PlanNode& source) {
@@ -80,8 +71,9 @@ RepartitionValues repartition_values(const NodeSlot& slot) {
     if (source.kind != NodeKind::kSource || source.topics != sink.topics) {
       continue;
     }
-    if (std::ranges::any_of(source.children,
-                            [&](NodeId child) { return plan.nodes[child].stores_input_bytes; })) {
+    if (std::ranges::any_of(source.children, [&](NodeId child) {
+          return plan.nodes[child].op == Operator::kTable;
+        })) {
       return RepartitionValues::kEncoded;
     }
     if (!is_only_counted(plan, source)) {
@@ -92,38 +84,20 @@ RepartitionValues repartition_values(const NodeSlot& slot) {
 }
 
 bool meets_other_input(const Plan& plan, NodeId node) {
-  const std::vector<bool> follows = nodes_from(plan, node);
+  const std::vector<NodeId> later = downstream(plan, node, kWithinTask);
+  const auto follows = [&](NodeId id) { return contains(later, id); };
   std::set<std::string_view> own_stores;
   std::set<std::string_view> other_stores;
   for (NodeId id = 0; id < plan.nodes.size(); ++id) {
     const PlanNode& other = plan.nodes[id];
-    if (follows[id] && id != node &&
-        !std::ranges::all_of(other.parents, [&](NodeId parent) { return follows[parent]; })) {
+    if (follows(id) && id != node && !std::ranges::all_of(other.parents, follows)) {
       return true;
     }
-    std::set<std::string_view>& stores = follows[id] ? own_stores : other_stores;
+    std::set<std::string_view>& stores = follows(id) ? own_stores : other_stores;
     stores.insert(other.stores.begin(), other.stores.end());
     stores.insert(other.read_stores.begin(), other.read_stores.end());
   }
   return std::ranges::find_first_of(own_stores, other_stores) != own_stores.end();
-}
-
-std::vector<NodeId> upstream_of(const Plan& plan, NodeId id) {
-  std::vector<NodeId> found{id};
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    const PlanNode& current = plan.nodes[found[i]];
-    // separate_lanes() adds a source after its lanes.
-    const std::size_t end = current.kind == NodeKind::kLanes ? plan.nodes.size() : found[i];
-    for (NodeId other = 0; other < end; ++other) {
-      const bool writes_topic = current.kind == NodeKind::kSource && current.is_internal &&
-                                plan.nodes[other].topics == current.topics;
-      if ((writes_topic || std::ranges::count(current.parents, other) > 0) &&
-          std::ranges::count(found, other) == 0) {
-        found.push_back(other);
-      }
-    }
-  }
-  return found;
 }
 
 std::string operator_text(const PlanNode& node) {

@@ -1,5 +1,7 @@
 #include "operators/plan/release_isolation.h"
 
+#include "operators/plan/graph.h"
+
 #include <algorithm>
 #include <set>
 #include <string>
@@ -7,21 +9,6 @@
 
 namespace weir::internal {
 namespace {
-
-// The nodes that can be reached from `reached` along `edges`, including those.
-std::set<NodeId> reachable_nodes(const Plan& plan, std::set<NodeId> reached,
-                                 std::vector<NodeId> PlanNode::* edges) {
-  for (std::vector<NodeId> open(reached.begin(), reached.end()); !open.empty();) {
-    const PlanNode& node = plan.nodes[open.back()];
-    open.pop_back();
-    for (const NodeId next : node.*edges) {
-      if (reached.insert(next).second) {
-        open.push_back(next);
-      }
-    }
-  }
-  return reached;
-}
 
 bool have_common_name(const std::vector<std::string>& a, const std::vector<std::string>& b) {
   return std::ranges::find_first_of(a, b) != a.end();
@@ -42,11 +29,14 @@ bool share_a_store(const PlanNode& a, const PlanNode& b) {
 
 bool has_isolated_results(const Plan& plan, NodeId node) {
   const PlanNode& self = plan.nodes[node];
-  std::set<NodeId> downstream = reachable_nodes(plan, {node}, &PlanNode::children);
-  std::set<NodeId> others =
-      reachable_nodes(plan, reachable_nodes(plan, {node}, &PlanNode::parents), &PlanNode::children);
-  std::erase_if(others, [&](NodeId id) { return downstream.contains(id); });
-  downstream.erase(node);
+  std::vector<NodeId> later_nodes = downstream(plan, node, kWithinTask);
+  std::set<NodeId> others;
+  for (const NodeId before : upstream(plan, node, kWithinTask)) {
+    const std::vector<NodeId> reached = downstream(plan, before, kWithinTask);
+    others.insert(reached.begin(), reached.end());
+  }
+  std::erase_if(others, [&](NodeId id) { return contains(later_nodes, id); });
+  std::erase(later_nodes, node);
   const auto meets = [&](NodeId id) {
     const PlanNode& later = plan.nodes[id];
     return share_a_store(later, self) || std::ranges::any_of(others, [&](NodeId other) {
@@ -58,7 +48,7 @@ bool has_isolated_results(const Plan& plan, NodeId node) {
   const auto writes_joined_table = [&](NodeId other) {
     return have_common_name(self.read_stores, plan.nodes[other].stores);
   };
-  return std::ranges::none_of(downstream, meets) &&
+  return std::ranges::none_of(later_nodes, meets) &&
          std::ranges::none_of(others, writes_joined_table);
 }
 

@@ -27,20 +27,14 @@ class TimingSearch {
   static bool intersect(const std::vector<std::string>& a, const std::vector<std::string>& b) {
     return std::ranges::find_first_of(a, b) != a.end();
   }
-  static std::int64_t delay_of(const PlanNode& node) { return node.factory->result_delay_ms(); }
-
-  static const WindowOptions* windows_of(const PlanNode& node) {
-    const auto* factory = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
-    return factory == nullptr ? nullptr : &factory->options();
-  }
   // Whether `node` must also wait for the input of `other`: they are the sides of a join, or
   // inputs of a cogroup that close their windows together.
   static bool shares_time(const PlanNode& node, const PlanNode& other) {
-    if (const WindowOptions* windows = windows_of(node)) {
-      return windows->clock == WindowClock::kShared && windows_of(other) != nullptr &&
+    if (node.windows != nullptr) {
+      return node.windows->clock == WindowClock::kShared && other.windows != nullptr &&
              intersect(node.stores, other.stores);
     }
-    return delay_of(node) > 0 &&
+    return node.withholds_results() &&
            (intersect(node.stores, other.stores) || intersect(node.read_stores, other.stores));
   }
 
@@ -66,7 +60,7 @@ class TimingSearch {
   void follow_parents(NodeId id, const PlanNode& of) {
     for (const NodeId parent : of.parents) {
       if (parent != id) {
-        follow(id, parent, {0, delay_of(plan_.nodes[parent])});
+        follow(id, parent, {0, plan_.nodes[parent].traits.delay_ms});
       }
     }
   }

@@ -2,7 +2,6 @@
 
 #include "operators/plan/plan.h"
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,8 +13,6 @@ struct TimeUsers {
   std::string any;
   // They compare times that are cut to milliseconds, by themselves or by an operator upstream.
   std::vector<NodeId> of_milliseconds;
-  // An operator of the source's own task that takes the records in the order in which they come.
-  std::optional<NodeId> of_order;
 };
 
 TimeUsers time_users_of(const Plan& plan, const PlanNode& source);

@@ -1,8 +1,10 @@
 #include "operators/calendar/window_shape.h"
 #include "operators/plan/order_plan.h"
+#include "operators/plan/ordered_stages.h"
 #include "operators/plan/plan.h"
 #include "operators/plan/time_uses.h"
 
+#include <weir/operators/app.h>
 #include <weir/operators/internal/user_topics.h>
 #include <weir/operators/internal/window_node.h>
 #include <weir/operators/timer_store.h>
@@ -17,7 +19,7 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
   if (is_sink && node.topics.empty()) {
     const UserTopic chosen{.key_layout = node.layout.key,
                            .value_layout = node.layout.value,
-                           .context_serdes = node.context_serdes};
+                           .context_serdes = node.output.context_serdes};
     const UserTopic known = topics.chosen_outputs.value_or(chosen);
     const bool agree =
         known.key_layout == chosen.key_layout && known.value_layout == chosen.value_layout;
@@ -32,16 +34,16 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
     const UserTopic topic{
         .key_layout = node.layout.key,
         .value_layout = node.layout.value,
-        .is_table = node.writes_table,
+        .is_table = node.output.writes_table,
         .needs_keys =
             !is_sink && !node.children.empty() &&
             std::ranges::all_of(node.children,
-                                [&](NodeId id) { return plan.nodes[id].stores_input_bytes; }),
-        .has_payload_time = time && !node.loads_first,
+                                [&](NodeId id) { return plan.nodes[id].op == Operator::kTable; }),
+        .has_payload_time = time && !node.input.loads_first,
         .probe = node.input.probe,
         .has_own_time_function = time && !time.is_member,
-        .is_untimed = node.loads_first,
-        .context_serdes = node.context_serdes,
+        .is_untimed = node.input.loads_first,
+        .context_serdes = node.output.context_serdes,
         .has_timed_tombstones = time.takes_null_value,
         .row_type = node.input.row_type,
         .row_time = time,
@@ -49,7 +51,7 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
     known.is_table = known.is_table && topic.is_table;
-    if (!is_sink && !node.loads_first && known.time_user.empty()) {
+    if (!is_sink && !node.input.loads_first && known.time_user.empty()) {
       known.time_user = time_users_of(plan, node).any;
     }
   }
@@ -86,15 +88,15 @@ UserTopics user_topics(const Topology& topology) {
   UserTopics topics;
   topics.has_stores = !plan.stores.empty();
   topics.merges_partitions =
-      !plan_order(plan).topics.empty() &&
+      (!plan_order(with_ordered_stages(topology, {}).plan()).topics.empty() ||
+       std::ranges::count(plan.nodes, Operator::kLimitedAggregate, &PlanNode::op) > 0) &&
       std::ranges::all_of(plan.repartition_topics,
                           [](const RepartitionTopic& topic) { return topic.partitions == 0; });
   for (const PlanNode& node : plan.nodes) {
     add_user_topics(plan, node, topics);
     add_timer_stores(plan, node, topics);
-    const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
-    if (windows != nullptr && windows->options().shape->calendar.has_value()) {
-      topics.time_zone = windows->options().shape->calendar->zone_name();
+    if (node.windows != nullptr && node.windows->shape->calendar.has_value()) {
+      topics.time_zone = node.windows->shape->calendar->zone_name();
     }
   }
   topics.has_lanes = std::ranges::count(plan.nodes, NodeKind::kLanes, &PlanNode::kind) > 0;

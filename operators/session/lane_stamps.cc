@@ -132,7 +132,7 @@ void LaneStamps::add(const TopicPartition& partition, RecordBlock& block) {
   for (RecordView& record : block.records) {
     Place place = options_.is_repartitioned ? take_stamp_header(record) : Place();
     if (options_.mode == Mode::kAssign) {
-      place = {.stamp = stamp_of_input(record.timestamp, source, known.last())};
+      place = {.stamp = stamp_of_input({record.timestamp, source}, known.last())};
     }
     known.entries.push_back({record.offset, place});
   }

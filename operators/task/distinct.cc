@@ -1,5 +1,6 @@
 #include "operators/plan/plan.h"
 #include "operators/task/expiry_queue.h"
+#include "operators/task/node_clock.h"
 
 #include <weir/operators/internal/distinct.h>
 #include <weir/operators/internal/store_cache.h>
@@ -21,6 +22,7 @@ DistinctCore::DistinctCore(const NodeSlot& slot, Wiring& wiring, std::int64_t wi
     : site_{wiring.task(), slot.name},
       store_(wiring.store(slot.stores.front()).store()),
       queue_(std::make_unique<ExpiryQueue>(store_)),
+      clock_(node_clock_of(wiring)),
       time_(wiring.operator_time(slot.stores.front())),
       within_ms_(within_ms) {}
 
@@ -43,9 +45,10 @@ bool DistinctCore::is_first(ByteView identity, Timestamp timestamp) {
 }
 
 Result<bool> DistinctCore::remember(ByteView identity, Timestamp timestamp) {
-  time_ = site_.task.future().is_future(timestamp) ? time_ : std::max(time_, timestamp);
+  const Timestamp own = site_.task.future().is_future(timestamp) ? kNoTimestamp : timestamp;
+  time_ = std::max(time_, clock_.admit(own));
   WEIR_TRY(delete_expired(kDistinctDeletesPerRecord));
-  const Timestamp expired = time_ - within_ms_;
+  const Timestamp expired = std::max(time_, own) - within_ms_;
   WEIR_TRY_ASSIGN(const state::NullableValue seen, store_.peek(identity));
   if (seen.has_value() && seen->timestamp > expired) {
     return false;
@@ -88,9 +91,9 @@ Handle plan_distinct(const Handle& parent, const StoreDeclaration& store, std::i
     builder.mistake(fmt::format("distinct '{}' has a period of {} ms: pass a positive duration",
                                 store.name, within_ms));
   }
-  const NodeId node = builder.add_processor("KSTREAM-DISTINCT-", {parent.node}, std::move(factory));
+  const NodeId node = builder.add_processor(Operator::kDistinct, "KSTREAM-DISTINCT-", {parent.node},
+                                            std::move(factory));
   builder.add_store(node, std::string(store.name), store, false);
-  builder.plan().nodes[node].measures_time = true;
   builder.plan().stores.back().is_keyed_by_record = is_by_key;
   builder.plan().stores.back().has_paired_keys = !is_by_key;
   return {parent.plan, node};

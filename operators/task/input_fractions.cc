@@ -2,6 +2,7 @@
 
 #include "operators/task/byte_fields.h"
 
+#include <algorithm>
 #include <string_view>
 
 namespace weir::internal {
@@ -38,12 +39,24 @@ ExactTime InputFractions::extracted_at(Offset offset) {
                                                                    : ExactTime();
 }
 
+// Each record has an entry unless its fraction is 0, so its distance from the first is a good guess.
+std::int32_t InputFractions::find_nanos(const RecordView& record) const {
+  const auto guess =
+      static_cast<std::size_t>(record.offset.value() - extracted_.front().first.value());
+  const auto found = guess < extracted_.size() && extracted_[guess].first == record.offset
+                         ? extracted_.begin() + static_cast<std::ptrdiff_t>(guess)
+                         : std::ranges::lower_bound(extracted_, record.offset, {}, &Entry::first);
+  return found != extracted_.end() && found->first == record.offset
+             ? found->second.at(record.timestamp).nanos
+             : 0;
+}
+
 void InputFractions::restore(Flow& flow) {
   RecordContext& record = flow.record;
   record.exact = origin_ == Origin::kHeader
                      ? ExactTime{record.timestamp, take_fraction_header(record.headers)}
                      : extracted_at(record.offset);
-  if (record.exact.nanos != 0 || warnings_.watches_order()) {
+  if (record.exact.nanos != 0) {
     warnings_.check(flow);
   }
 }

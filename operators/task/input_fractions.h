@@ -37,19 +37,23 @@ class InputFractions {
   }
 
   // Whether restore() can have an effect.
-  bool is_needed() const {
-    return origin_ == Origin::kHeader || !extracted_.empty() || warnings_.watches_order();
-  }
+  bool is_needed() const { return origin_ == Origin::kHeader || !extracted_.empty(); }
   // Call in the order of the offsets. The last record may come again.
   void restore(Flow& flow);
-  const PrecisionWarnings& warnings() const { return warnings_; }
+  // Of a queued record whose time the timestamp function has given.
+  std::int32_t nanos_of(const RecordView& record) const {
+    return extracted_.empty() ? 0 : find_nanos(record);
+  }
 
  private:
+  using Entry = std::pair<Offset, ExactTime>;
+
+  std::int32_t find_nanos(const RecordView& record) const;
   ExactTime extracted_at(Offset offset);
 
   Origin origin_;
   PrecisionWarnings warnings_;
-  std::deque<std::pair<Offset, ExactTime>> extracted_;
+  std::deque<Entry> extracted_;
 };
 
 }  // namespace weir::internal

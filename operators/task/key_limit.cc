@@ -97,11 +97,12 @@ class KeyLimitFactory final : public NodeFactory {
 
 void limit_keys(PlanBuilder& plan, NodeId node, std::size_t keys_max) {
   PlanNode& aggregation = plan.plan().nodes[node];
-  if (keys_max == 0 || aggregation.is_versioned) {
+  if (keys_max == 0 || aggregation.table.is_versioned) {
     plan.mistake(fmt::format("store '{}': max_keys() needs a KvStore and a limit of at least 1",
                              aggregation.stores.front()));
   }
-  aggregation.factory = std::make_shared<KeyLimitFactory>(aggregation.factory, keys_max);
+  aggregation.become(Operator::kLimitedAggregate,
+                     std::make_shared<KeyLimitFactory>(aggregation.factory, keys_max));
 }
 
 }  // namespace weir::internal

@@ -27,6 +27,22 @@ void KeyedCore::advance_time(Timestamp time, Flow& flow) {
   core_.advance_time(timer_time(time), flow);
 }
 
+// A record that an operator upstream has withheld can be ahead of the time of other keys.
+std::optional<Timestamp> KeyedCore::advance_before_record(ByteView key, const Flow& flow) {
+  const Timestamp own = task().time_of(flow);
+  if (!timers_.has_value() || options_.clock != TimerClock::kEventTime) {
+    return own;
+  }
+  const Timestamp time = core_.admit(own);
+  if (!core_.advance_before_record(timer_time(time), flow)) {
+    return std::nullopt;
+  }
+  if (time < own) {
+    core_.fire_timers_of(*timers_, key, timer_time(own), flow);
+  }
+  return time;
+}
+
 Timestamp KeyedCore::closing_time() {
   const Timestamp last = core_.closing_time();
   return last == kNoTimestamp ? last : add_or_max(last, options_.grace_ms);

@@ -70,9 +70,9 @@ NodeId add_timed_lanes(PlanBuilder& builder, NodeId parent, const TimedLanes& la
   const std::string name = std::string(lanes.name) + "-timers";
   const std::string topic = name + "-topic";
   const RepartitionFactories requests = repartition_factories<std::string, std::string>();
-  builder.declare_repartition(topic, false, 0, {lanes.before.layout.key, requests.layout.value});
+  builder.declare_message_topic(topic, {lanes.before.layout.key, requests.layout.value});
   const NodeId source = builder.add_internal_source(name + "-source", topic, requests.source);
-  const NodeId clock = builder.add_node({parent, source}, name, lanes.clock);
+  const NodeId clock = builder.add_node(Operator::kLaneClock, {parent, source}, name, lanes.clock);
   // Not a buffer: a key's requests must meet its records, which the placement check then ensures.
   builder.add_store(clock, std::string(lanes.timers.name), lanes.timers, false);
   builder.plan().stores.back().is_keyed_by_record = false;

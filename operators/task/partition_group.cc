@@ -8,28 +8,30 @@
 #include <utility>
 
 namespace weir::internal {
-namespace {
 
 // The first record, and those after it that precede the next record of another partition.
-std::size_t run_length(std::span<const RecordView> records, Timestamp other, bool other_wins_ties) {
+std::size_t PartitionGroup::run_length(const Fifo& fifo, std::span<const RecordView> records,
+                                       ExactTime other, bool other_wins_ties) {
   std::size_t count = 0;
   for (; count < records.size(); ++count) {
-    const Timestamp time = records[count].timestamp;
-    const bool comes_first = time < other || (time == other && !other_wins_ties);
-    if (time < 0 || (!comes_first && count != 0)) {
+    const RecordView& record = records[count];
+    const bool comes_first =
+        record.timestamp < other.timestamp ||
+        (other_wins_ties ? fifo.time_of(record) < other : fifo.time_of(record) <= other);
+    if (record.timestamp < 0 || (!comes_first && count != 0)) {
       break;
     }
   }
   return count;
 }
 
-}  // namespace
-
-std::size_t PartitionGroup::add_partition(Timestamp partition_time, InvalidTimestamp policy) {
+std::size_t PartitionGroup::add_partition(Timestamp partition_time, InvalidTimestamp policy,
+                                          const InputFractions* fractions) {
   Fifo fifo;
   fifo.time = partition_time;
   fifo.newest = partition_time;
   fifo.policy = policy;
+  fifo.fractions = fractions;
   tie_order_.push_back(fifos_.size());
   fifos_.push_back(std::move(fifo));
   stream_time_ = std::max(stream_time_, partition_time);
@@ -94,9 +96,9 @@ std::size_t PartitionGroup::add(std::size_t partition, RecordBlock block) {
 }
 
 void PartitionGroup::reset(std::size_t partition) {
-  const InvalidTimestamp policy = fifos_[partition].policy;
-  fifos_[partition] = Fifo();
-  fifos_[partition].policy = policy;
+  const Fifo before = std::exchange(fifos_[partition], Fifo());
+  fifos_[partition].policy = before.policy;
+  fifos_[partition].fractions = before.fractions;
 }
 
 std::span<const RecordView> PartitionGroup::takeable(const Fifo* fifo, bool only_cleared) {
@@ -117,7 +119,8 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
   // The chosen head, and the smallest of the others: the run ends where that one comes first.
   const Fifo* chosen = nullptr;
   std::size_t index = 0;
-  Timestamp before = INT64_MAX;
+  ExactTime chosen_time;
+  ExactTime before{INT64_MAX};
   bool before_wins_ties = false;
   bool takes_only_cleared = false;
   for (const std::size_t i : tie_order_) {
@@ -132,13 +135,14 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
     if (fifo.blocker.has_value()) {
       continue;
     }
-    const Timestamp time = head_of(fifo).timestamp;
-    if (chosen == nullptr || time < head_of(*chosen).timestamp) {
+    const ExactTime time = fifo.time_of(head_of(fifo));
+    if (chosen == nullptr || time < chosen_time) {
       if (chosen != nullptr) {
-        before = head_of(*chosen).timestamp;
+        before = chosen_time;
         before_wins_ties = true;
       }
       chosen = &fifo;
+      chosen_time = time;
       index = i;
     } else if (time < before) {
       before = time;
@@ -146,11 +150,11 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
     }
   }
   const std::span<const RecordView> rest = takeable(chosen, takes_only_cleared);
-  if (rest.empty()) {
+  if (chosen == nullptr || rest.empty()) {
     return std::optional<Run>();
   }
   const std::size_t count =
-      run_length(rest.first(std::min(rest.size(), records_max)), before, before_wins_ties);
+      run_length(*chosen, rest.first(std::min(rest.size(), records_max)), before, before_wins_ties);
   if (count == 0) {
     return negative_timestamp(rest.front());
   }

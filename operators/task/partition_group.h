@@ -1,5 +1,7 @@
 #pragma once
 
+#include "operators/task/input_fractions.h"
+
 #include <weir/operators/error_policies.h>
 #include <weir/runtime/record.h>
 #include <weir/runtime/types.h>
@@ -14,7 +16,7 @@
 namespace weir::internal {
 
 // The FIFOs of a task, one per input partition, and the choice of the next record: the head with
-// the smallest timestamp over all FIFOs that have one. Nothing
+// the smallest exact time over all FIFOs that have one. Nothing
 // is next while an empty FIFO is awaited.
 //
 // Records are taken as runs: as many of one partition as would be chosen one after the other.
@@ -29,8 +31,10 @@ class PartitionGroup {
   };
 
   // Returns the partition's index. `partition_time`: as committed, kNoTimestamp at first.
+  // Borrows `fractions`, which is null if the times are whole milliseconds.
   std::size_t add_partition(Timestamp partition_time,
-                            InvalidTimestamp policy = InvalidTimestamp::kFail);
+                            InvalidTimestamp policy = InvalidTimestamp::kFail,
+                            const InputFractions* fractions = nullptr);
   // On equal timestamps, this partition precedes those that are not preferred.
   void prefer(std::size_t partition);
   // On equal timestamps, this new partition comes right after `sibling`.
@@ -70,6 +74,10 @@ class PartitionGroup {
   // The next records of one partition, for a caller that merges them itself. Requires: buffered().
   std::span<const RecordView> front(std::size_t partition) const {
     return std::span(fifos_[partition].blocks.front().records).subspan(fifos_[partition].head);
+  }
+  // The fraction of a millisecond of such a record.
+  std::int32_t nanos_of(std::size_t partition, const RecordView& record) const {
+    return fifos_[partition].time_of(record).nanos;
   }
   // Gives `time` to the tombstones at time 0 with which front() begins.
   void time_first_tombstones(std::size_t partition, Timestamp time);
@@ -120,11 +128,18 @@ class PartitionGroup {
     LeaderEpoch epoch = kNoLeaderEpoch;
     InvalidTimestamp policy = InvalidTimestamp::kFail;
     Timestamp newest = kNoTimestamp;  // highest of all that was read
+    const InputFractions* fractions = nullptr;
+
+    ExactTime time_of(const RecordView& record) const {
+      return {record.timestamp, fractions == nullptr ? 0 : fractions->nanos_of(record)};
+    }
   };
   static void mend_timestamps(Fifo& fifo, RecordViews& records);
   static const RecordView& head_of(const Fifo& fifo) {
     return fifo.blocks.front().records[fifo.head];
   }
+  static std::size_t run_length(const Fifo& fifo, std::span<const RecordView> records,
+                                ExactTime other, bool other_wins_ties);
   static void raise_time(Fifo& fifo);
   static std::span<const RecordView> takeable(const Fifo* fifo, bool only_cleared);
 

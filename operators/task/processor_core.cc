@@ -78,6 +78,15 @@ void ProcessorCore::advance_time(Timestamp time, const Flow& flow) {
   }
 }
 
+Timestamp ProcessorCore::admit(Timestamp timestamp) {
+  return timers_->clock().admit(timestamp);
+}
+
+void ProcessorCore::fire_timers_of(std::size_t index, ByteView key, Timestamp time,
+                                   const Flow& flow) {
+  timers_->fire_key(index, key, time, flow);
+}
+
 bool ProcessorCore::advance_before_record(Timestamp time, const Flow& flow) {
   return timers_ == nullptr || timers_->advance_before_record(time, flow);
 }

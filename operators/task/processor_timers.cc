@@ -36,6 +36,7 @@ void connect_timer_store(PlanBuilder& builder, NodeId node, const StoreDeclarati
 ProcessorTimers::ProcessorTimers(ProcessorCore& core, const NodeSlot& slot, Wiring& wiring)
     : core_(core),
       pauses_(release_pauses_of(wiring)),
+      clock_(node_clock_of(wiring)),
       node_(slot.id),
       can_defer_records_(is_only_reader_of_sources(*slot.plan, slot.id, wiring)) {
   for (const std::string& name : slot.stores) {
@@ -167,15 +168,31 @@ bool ProcessorTimers::fire_next(TimerClock clock, Timestamp limit, Timestamp str
     return false;
   }
   if (std::optional<TimerQueue::Timer>& timer = *popped; timer.has_value()) {
-    firing_ = std::move(*timer);
-    firing_store_ = &store;
-    Flow flow;
-    flow.record.timestamp = firing_.time;
-    flow.record.stream_time = stream_time;
-    core_.run(flow, [&] { store.function(firing_.key, firing_.time); });
-    firing_store_ = nullptr;
+    fire(store, std::move(*timer), stream_time);
   }
   return true;
+}
+
+void ProcessorTimers::fire(Store& store, TimerQueue::Timer timer, Timestamp stream_time) {
+  firing_ = std::move(timer);
+  firing_store_ = &store;
+  Flow flow;
+  flow.record.timestamp = firing_.time;
+  flow.record.stream_time = stream_time;
+  core_.run(flow, [&] { store.function(firing_.key, firing_.time); });
+  firing_store_ = nullptr;
+}
+
+void ProcessorTimers::fire_key(std::size_t index, ByteView key, Timestamp time, const Flow& cause) {
+  Store& store = stores_[index];
+  while (store.queue.next_time() <= time && !core_.site().task.failed()) {
+    core_.make_room();
+    Result<std::optional<TimerQueue::Timer>> popped = store.queue.pop(key, time);
+    if (!check(store, popped.status()) || !popped->has_value()) {
+      return;
+    }
+    fire(store, std::move(popped->value()), cause.record.stream_time);
+  }
 }
 
 void ProcessorTimers::advance_time(Timestamp time, const Flow& cause) {

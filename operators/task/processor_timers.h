@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/task/node_clock.h"
 #include "operators/task/timer_queue.h"
 
 #include <weir/operators/internal/processor_host.h>
@@ -24,6 +25,7 @@ class ProcessorTimers {
   // Borrows `core`.
   ProcessorTimers(ProcessorCore& core, const NodeSlot& slot, Wiring& wiring);
 
+  NodeClock& clock() { return clock_; }
   bool empty() const { return stores_.empty(); }
 
   // As the functions of ProcessorCore.
@@ -35,6 +37,7 @@ class ProcessorTimers {
   void cancel_all(std::size_t index, ByteView key);
   void advance_time(Timestamp time, const Flow& cause);
   bool advance_before_record(Timestamp time, const Flow& cause);
+  void fire_key(std::size_t index, ByteView key, Timestamp time, const Flow& cause);
   Timestamp closing_time();
   Timestamp next_time(TimerClock clock) const;
 
@@ -52,11 +55,13 @@ class ProcessorTimers {
   void fire_until(Timestamp time, const Flow& cause, Pausing pausing);
   bool check(const Store& store, Status status);
   bool fire_next(TimerClock clock, Timestamp limit, Timestamp stream_time);
+  void fire(Store& store, TimerQueue::Timer timer, Timestamp stream_time);
   void fire_wall_clock(Timestamp now);
   void wake_at(Timestamp time);
 
   ProcessorCore& core_;
   ReleasePauses& pauses_;
+  NodeClock& clock_;
   NodeId node_;
   bool can_defer_records_;
   std::vector<Store> stores_;

@@ -2,29 +2,27 @@
 
 #include "operators/plan/time_plan.h"
 
-#include <weir/operators/internal/window_node.h>
-
 #include <algorithm>
 
 namespace weir::internal {
 
-void ReleaseSchedule::add(std::size_t step, Node& node, ReleaseRole role, std::int64_t lag_ms) {
-  if (role != ReleaseRole::kNone) {
-    entries_.push_back({step, role == ReleaseRole::kFollowsStamps ? &node : nullptr, lag_ms});
+void ReleaseSchedule::add(std::size_t step, Node& node, const NodeClock& clock) {
+  if (clock.plan().role != ReleaseRole::kNone) {
+    entries_.push_back({step, &node, &clock});
   }
-  if (auto* window = dynamic_cast<WindowNodeBase*>(&node);
-      window != nullptr && role == ReleaseRole::kFollowsStamps) {
-    window->follow_stamps();
-  }
+}
+
+Timestamp ReleaseSchedule::next_release(const Entry& entry) const {
+  const Timestamp due =
+      entry.follows() ? add_or_max(entry.node->next_release_time(), entry.lag_ms()) : INT64_MAX;
+  return entry.clock->plan().role == ReleaseRole::kFollowsTask && due > own_time_ ? INT64_MAX : due;
 }
 
 // The operators have been advanced to the time of the last stamp.
 Timestamp ReleaseSchedule::next_release() const {
   Timestamp next = INT64_MAX;
   for (const Entry& entry : entries_) {
-    if (entry.node != nullptr) {
-      next = std::min(next, add_or_max(entry.node->next_release_time(), entry.lag_ms));
-    }
+    next = std::min(next, next_release(entry));
   }
   return std::max(next, add_or_max(order_.last().time, 1));
 }
@@ -37,7 +35,10 @@ void ReleaseSchedule::publish() {
 void ReleaseSchedule::advance_all(Timestamp time, std::size_t first) {
   for (std::size_t i = first; i < entries_.size() && !pauses_.any(); ++i) {
     const Entry& entry = entries_[i];
-    advance_(entry.step, entry.node == nullptr || time < 0 ? kNoTimestamp : time - entry.lag_ms);
+    const bool advances =
+        time >= 0 &&
+        (entry.clock->plan().is_tentative ? next_release(entry) <= time : entry.follows());
+    advance_(entry.step, advances ? time - entry.lag_ms() : kNoTimestamp);
     if (pauses_.any() && time >= 0) {
       pauses_.activity().next_entry = static_cast<std::uint32_t>(i + 1);
     }
@@ -60,6 +61,7 @@ bool ReleaseSchedule::release_until(Timestamp time) {
 }
 
 void ReleaseSchedule::advance_to(Timestamp time) {
+  own_time_ = std::max(own_time_, time);
   release_until(time);
   if (time > order_.last().time && !must_stop()) {
     order_.advance_to({time, 0});
@@ -69,14 +71,14 @@ void ReleaseSchedule::advance_to(Timestamp time) {
 
 void ReleaseSchedule::close(std::size_t step, Timestamp until, Timestamp stamp_time) {
   const auto entry = std::ranges::find(entries_, step, &Entry::step);
-  if (entry == entries_.end() || entry->node == nullptr) {
+  if (entry == entries_.end() || !entry->follows()) {
     return;
   }
   const auto tie_max = static_cast<std::int64_t>(source_of(0, PartitionId(0)) - 1);
   for (Timestamp due = entry->node->next_release_time();
        due <= until && due != INT64_MAX && !context_.failed() && !pauses_.any();
        due = std::max(entry->node->next_release_time(), due + 1)) {
-    const std::int64_t ahead = add_or_max(due, entry->lag_ms) - stamp_time;
+    const std::int64_t ahead = add_or_max(due, entry->lag_ms()) - stamp_time;
     order_.advance_to(
         {stamp_time, static_cast<std::uint64_t>(std::clamp<std::int64_t>(ahead, 0, tie_max))});
     advance_(step, due);

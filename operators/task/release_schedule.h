@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/plan/order_plan.h"
+#include "operators/task/node_clock.h"
 #include "operators/task/release_pauses.h"
 #include "operators/task/task_order.h"
 
@@ -14,9 +14,9 @@
 
 namespace weir::internal {
 
-// Releases the withheld results that a later window needs (window over window). The operators'
-// time follows the stamps, also while the task has no record, and each result is stamped with the
-// time that released it. The results of all tasks therefore arrive in the order of their windows.
+// Releases the withheld results whose order matters. The operators' time follows the stamps, also
+// while the task has no record, and each result is stamped with the time that released it. The
+// results of all tasks therefore arrive in the order in which one thread would release them.
 //
 // Threading: confined to the task. Its functions run user code and may throw.
 class ReleaseSchedule {
@@ -29,8 +29,8 @@ class ReleaseSchedule {
                   Advance advance)
       : order_(order), context_(context), pauses_(pauses), advance_(std::move(advance)) {}
 
-  // Call for the task's steps, parents first. `lag_ms`: see NodeTiming.
-  void add(std::size_t step, Node& node, ReleaseRole role, std::int64_t lag_ms);
+  // Call for the task's steps, parents first. Borrows the node and its clock.
+  void add(std::size_t step, Node& node, const NodeClock& clock);
   // Tells the order when the next result is due.
   void publish();
   // Releases what is due up to `time`, until the task needs a commit. Returns whether it did.
@@ -46,10 +46,16 @@ class ReleaseSchedule {
  private:
   struct Entry {
     std::size_t step = 0;
-    Node* node = nullptr;  // null: its time does not follow the stamps
-    std::int64_t lag_ms = 0;
+    Node* node = nullptr;
+    const NodeClock* clock = nullptr;
+
+    bool follows() const {
+      return clock->plan().role > ReleaseRole::kFeeds && !clock->is_detached();
+    }
+    std::int64_t lag_ms() const { return clock->plan().lag_ms; }
   };
 
+  Timestamp next_release(const Entry& entry) const;
   Timestamp next_release() const;
   void advance_all(Timestamp time, std::size_t first = 0);
   bool must_stop() const { return context_.failed() || context_.awaits_commit(); }
@@ -59,6 +65,7 @@ class ReleaseSchedule {
   ReleasePauses& pauses_;
   Advance advance_;
   std::vector<Entry> entries_;
+  Timestamp own_time_ = kNoTimestamp;  // of the task's own records
 };
 
 }  // namespace weir::internal

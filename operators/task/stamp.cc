@@ -39,9 +39,17 @@ ByteView last_encoded_header(HeadersView headers) {
 }  // namespace
 
 std::uint64_t source_of(std::size_t topic_rank, PartitionId partition) {
-  const std::uint64_t topic = std::min<std::uint64_t>(topic_rank + 1, kTieTopicMax - 1);
+  const std::uint64_t topic = std::min<std::uint64_t>(topic_rank + 1, kTieTopicMax >> 1U);
   return (topic << kTieTopicShift) |
          ((static_cast<std::uint64_t>(partition.value()) & kTiePartitionMask) << kTieCountBits);
+}
+
+// The highest bit, 20 bits of nanoseconds, 9 of the topic, 14 of the partition and 20 of the count.
+std::uint64_t fractional_source(std::uint64_t source, std::int32_t nanos) {
+  constexpr std::uint64_t kPartitionMask = (1U << 14U) - 1;
+  return (std::uint64_t{1} << 63U) | (static_cast<std::uint64_t>(nanos) << 43U) |
+         ((source >> kTieTopicShift) << 34U) |
+         (((source >> kTieCountBits) & kPartitionMask) << 20U);
 }
 
 void append_stamp_header(const Place& place, Timestamp timestamp, std::string& headers) {

@@ -32,13 +32,15 @@ inline Stamp stamp_after(Timestamp time) {
 
 // The stamp of an input record that is processed after `last`. A record that is out of order
 // follows its predecessor, so the stamps of a task always increase.
-inline Stamp stamp_of_input(Timestamp timestamp, std::uint64_t source, Stamp last) {
-  const Stamp own{timestamp, source};
+inline Stamp stamp_of_input(Stamp own, Stamp last) {
   return own > last ? own : last.successor();
 }
 
-// The first tie of a partition. Beyond 1,022 topics or 262,144 partitions, sources share a value.
+// The first tie of a partition. Beyond 510 topics or 262,144 partitions, sources share a value.
 std::uint64_t source_of(std::size_t topic_rank, PartitionId partition);
+// The same for records with this fraction of a millisecond, which follow those with a lower one.
+// Beyond 16,384 partitions, sources share a value. Requires: nanos > 0.
+std::uint64_t fractional_source(std::uint64_t source, std::int32_t nanos);
 
 // What the header of a repartition record says.
 struct Place {

@@ -59,6 +59,7 @@ class StoreBounds {
   std::vector<std::pair<state::KeyValueStore*, std::size_t>> suspended_;  // with their bounds
 };
 
+class NodeClock;
 class ReleasePauses;
 
 // The part of a task's Wiring that only the library's own operators use.
@@ -67,6 +68,8 @@ class TaskWiring {
   virtual ~TaskWiring() = default;
   virtual StoreBounds& store_bounds() = 0;
   virtual ReleasePauses& release_pauses() = 0;
+  // Of the node that is being made.
+  virtual NodeClock& node_clock() = 0;
 };
 
 inline StoreBounds& store_bounds_of(Wiring& wiring) {

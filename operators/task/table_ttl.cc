@@ -1,6 +1,7 @@
 #include "operators/plan/plan.h"
 #include "operators/plan/time_plan.h"
 #include "operators/task/expiry_queue.h"
+#include "operators/task/node_clock.h"
 #include "operators/task/release_pauses.h"
 
 #include <weir/operators/internal/store_cache.h>
@@ -18,36 +19,65 @@ namespace {
 // Deletes through the table's cache, so that the table emits the tombstones like its own updates.
 class TableTtlNode final : public Node, public StreamTimer {
  public:
-  TableTtlNode(StoreCache& cache, ReleasePauses& pauses, std::int64_t ttl_ms)
-      : cache_(cache), piece_(pauses), queue_(cache.store()), ttl_ms_(ttl_ms) {
-    cache.watch_updates([this](const StoreCache::Entry& entry) { updated(entry); });
+  TableTtlNode(const NodeSlot& slot, Wiring& wiring, std::int64_t ttl_ms)
+      : cache_(wiring.store(slot.stores.front())),
+        clock_(node_clock_of(wiring)),
+        piece_(release_pauses_of(wiring)),
+        release_(release_pauses_of(wiring).declare(
+            slot, slot.name,
+            [this](ByteView /*cursor*/, Flow& cause) {
+              advance_time(cause.record.timestamp, cause);
+            },
+            ReleasePauses::Cause::kTimeOnly)),
+        queue_(cache_.store()),
+        ttl_ms_(ttl_ms) {
+    cache_.watch_updates([this](const StoreCache::Entry& entry) { updated(entry); });
   }
 
   Timestamp due() const override { return add_or_max(queue_.oldest(), ttl_ms_); }
+  Timestamp next_release_time() override { return due(); }
 
+  // The task fires the timer again before its next record, so there is nothing to save.
   void fire(Timestamp stream_time) override {
-    if (Status done = expire(stream_time); !done.ok()) {
-      cache_.task().fail(
-          std::move(done).error().with_context("store " + cache_.store().options().name),
-          FailureKind::kInfrastructure);
+    piece_.restart();
+    check(expire(clock_.limit(stream_time), [this] {
+      const bool is_over = piece_.is_over() || cache_.store().needs_early_commit();
+      cache_.task().set_awaits_commit(is_over || cache_.task().awaits_commit());
+      return is_over;
+    }));
+  }
+
+  void advance_time(Timestamp time, Flow& flow) override {
+    if (due() <= time) {
+      release_.begin();
+      check(expire(time, [&] { return release_.should_pause() && release_.pause(flow); }));
     }
   }
 
  private:
   using Store = state::KeyValueStore;
 
+  void check(Status done) {
+    if (!done.ok()) {
+      cache_.task().fail(
+          std::move(done).error().with_context("store " + cache_.store().options().name),
+          FailureKind::kInfrastructure);
+    }
+  }
+
   void updated(const StoreCache::Entry& entry) {
     if (Store::value(entry).is_null()) {
       return;
     }
+    clock_.admit(Store::timestamp(entry));
     if (Store::timestamp(entry) < queue_.oldest()) {
       cache_.task().interrupt();
     }
     queue_.written(Store::key(entry), Store::timestamp(entry));
   }
 
-  Status expire(Timestamp stream_time) {
-    piece_.restart();
+  template <class Stops>
+  Status expire(Timestamp stream_time, Stops stops) {
     while (!cache_.task().failed()) {
       WEIR_TRY_ASSIGN(StoreCache::Entry* const entry, queue_.pop(stream_time - ttl_ms_));
       if (entry == nullptr) {
@@ -60,9 +90,7 @@ class TableTtlNode final : public Node, public StreamTimer {
       WEIR_TRY(cache_.store().put(entry, NullableBytes(), flow.record.timestamp));
       cache_.updated(entry, cache_.wants_old_value() ? NullableBytes(old_value) : NullableBytes(),
                      flow.record.timestamp, flow);
-      // The task fires the timer again before its next record, so there is nothing to save.
-      if (piece_.is_over() || cache_.store().needs_early_commit()) {
-        cache_.task().set_awaits_commit(true);
+      if (stops()) {
         break;
       }
     }
@@ -70,7 +98,9 @@ class TableTtlNode final : public Node, public StreamTimer {
   }
 
   StoreCache& cache_;
+  NodeClock& clock_;
   Piece piece_;
+  Release& release_;
   ExpiryQueue queue_;
   std::int64_t ttl_ms_;
 };
@@ -80,8 +110,7 @@ class TableTtlFactory final : public NodeFactory {
   explicit TableTtlFactory(std::int64_t ttl_ms) : ttl_ms_(ttl_ms) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<TableTtlNode>(wiring.store(slot.stores.front()),
-                                               release_pauses_of(wiring), ttl_ms_);
+    auto node = std::make_unique<TableTtlNode>(slot, wiring, ttl_ms_);
     wiring.add_timer(*node);
     return node;
   }
@@ -98,7 +127,7 @@ void add_table_ttl(const Handle& table, std::chrono::milliseconds ttl) {
   const PlanNode& last = plan.nodes[table.node];
   // The store of a cogroup belongs to its inputs.
   const PlanNode& owner =
-      last.name.starts_with("COGROUPKSTREAM-MERGE-") ? plan.nodes[last.parents.front()] : last;
+      last.op == Operator::kCogroupMerge ? plan.nodes[last.parents.front()] : last;
   if (owner.stores.empty() || plan.store(owner.stores.front()).is_buffer ||
       plan.store(owner.stores.front()).schema.is_timed()) {
     builder.mistake(fmt::format(
@@ -112,10 +141,10 @@ void add_table_ttl(const Handle& table, std::chrono::milliseconds ttl) {
         fmt::format("store '{}': call expire_after() once, with a positive duration", store));
     return;
   }
-  const NodeId node =
-      builder.add_node({table.node}, name, std::make_shared<TableTtlFactory>(ttl.count()));
+  const NodeId node = builder.add_node(Operator::kExpiry, {table.node}, name,
+                                       std::make_shared<TableTtlFactory>(ttl.count()));
   plan.nodes[node].stores.push_back(store);
-  plan.nodes[node].measures_time = true;
+  plan.nodes[node].traits.grace_ms = ttl.count();
 }
 
 }  // namespace weir::internal

@@ -49,6 +49,7 @@ class Task::Builder final : public Wiring, public TaskWiring {
   ProcessorHost& processor_host() override { return task_; }
   StoreBounds& store_bounds() override { return task_.store_bounds_; }
   ReleasePauses& release_pauses() override { return task_.release_pauses_; }
+  NodeClock& node_clock() override { return *clock; }
   Timestamp& operator_time(std::string_view name) override { return task_.times_.declare(name); }
   void add_timer(StreamTimer& timer) override { task_.timers_.push_back(&timer); }
   Node* node(NodeId id) override {
@@ -80,6 +81,8 @@ class Task::Builder final : public Wiring, public TaskWiring {
     task_.counters_.add(id, made, emitters_[id],
                         has_topic ? task_.sinks_.at(planned.topics.front()).get() : nullptr);
   }
+
+  std::unique_ptr<NodeClock> clock;  // of the node that is being made
 
  private:
   Task& task_;
@@ -148,7 +151,7 @@ void Task::make_order() {
     return;
   }
   const OrderPlan::Part& part = parts_.order->parts[parts_.id.sub_topology];
-  if (!part.holds && !part.stamps) {
+  if (!part.is_ordered()) {
     return;
   }
   const auto writer = static_cast<std::uint32_t>(
@@ -251,10 +254,9 @@ Status Task::init() {
 void Task::make_nodes() {
   Builder builder(*this);
   const Plan& plan = *parts_.plan;
-  const std::vector<NodeTiming> timings =
+  const std::vector<NodeTiming> idle_timings =
       plan_timing(plan, add_or_max(parts_.idle_advance_ms, parts_.commit_interval_ms));
-  const std::vector<NodeTiming> stamp_timings =
-      release_schedule_ == nullptr ? timings : plan_timing(plan);
+  const std::vector<NodeTiming> timings = plan_timing(plan);
   std::set<StoreCache*> emitting;
   for (const NodeId id : plan.sub_topologies[parts_.id.sub_topology].nodes) {
     const PlanNode& node = plan.nodes[id];
@@ -263,8 +265,11 @@ void Task::make_nodes() {
                         .parents = node.parents,
                         .child_names = node.child_names,
                         .stores = node.stores,
-                        .sends_old_values = node.sends_old_values,
+                        .sends_old_values = node.table.sends_old_values,
                         .plan = &plan};
+    builder.clock = order_ == nullptr ? std::make_unique<NodeClock>()
+                                      : std::make_unique<NodeClock>(node, parts_.order->nodes[id],
+                                                                    order_->stamper(), times_);
     const auto chosen = parts_.factories.find(id);
     std::unique_ptr<Node> made =
         (chosen == parts_.factories.end() ? node.factory : chosen->second)->make(slot, builder);
@@ -272,13 +277,16 @@ void Task::make_nodes() {
     if (made == nullptr) {
       continue;
     }
-    steps_.push_back({id, std::move(made), {}, timings[id]});
+    steps_.push_back(
+        {id, std::move(builder.clock), std::move(made), {}, timings[id], idle_timings[id].lag_ms});
     if (release_schedule_ != nullptr) {
-      release_schedule_->add(steps_.size() - 1, *steps_.back().node, parts_.order->roles[id],
-                             stamp_timings[id].lag_ms);
+      release_schedule_->add(steps_.size() - 1, *steps_.back().node, *steps_.back().clock);
     }
     // Not the order of the stores: an upstream processor may share the store of a table.
     for (const std::string& name : node.stores) {
+      if (node.table.bypasses_cache) {
+        builder.store(name).disable_caching();
+      }
       if (StoreCache* cache = &builder.store(name);
           cache->has_emission() && emitting.insert(cache).second) {
         steps_.back().caches.push_back(cache);
@@ -346,19 +354,19 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   std::unique_ptr<SourceEntry> entry = source->entry->open_input(input);
   TimestampAssigner timestamps(input.extractor ? entry.get() : nullptr,
                                {is_checked ? -1 : parts_.timestamp_after_max_ms,
-                                context_.future().ahead_max_ms(), node.loads_first},
+                                context_.future().ahead_max_ms(), node.input.loads_first},
                                partition_time);
   InputFractions fractions(
       is_checked ? InputFractions::Origin::kHeader : InputFractions::Origin::kFunction,
-      {*parts_.plan, source->id, parts_.warnings,
-       readers_.empty() ? nullptr : &readers_.front().fractions.warnings()});
+      {*parts_.plan, source->id, parts_.warnings});
   readers_.push_back({&*source, std::move(entry), std::move(timestamps), std::move(fractions),
                       is_unread && sibling == 0});
   const std::size_t index = fifos_.add_partition(
-      partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp);
+      partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp,
+      &readers_.back().fractions);
   if (sibling != 0) {
     fifos_.follow(index, sibling - 1);
-  } else if (source->node->feeds_joined_table) {
+  } else if (source->node->input.feeds_joined_table) {
     fifos_.prefer(index);
   }
   if (order_ != nullptr) {

@@ -5,6 +5,7 @@
 #include "operators/plan/time_plan.h"
 #include "operators/task/cut_gate.h"
 #include "operators/task/idle_timer.h"
+#include "operators/task/node_clock.h"
 #include "operators/task/operator_counters.h"
 #include "operators/task/operator_times.h"
 #include "operators/task/partition_group.h"
@@ -93,7 +94,9 @@ class Task final : private ProcessorHost {
   std::size_t add_input(const TopicPartition& partition, Timestamp partition_time,
                         bool is_unread = false);
   // Whether the stored records of input `index` precede all others (kLoadFirst).
-  bool loads_first(std::size_t index) const { return readers_[index].source->node->loads_first; }
+  bool loads_first(std::size_t index) const {
+    return readers_[index].source->node->input.loads_first;
+  }
   // Calls the processors' init(). Once, behind add_input() and when the stores are restored.
   // Errors: what stopped the task.
   Status init();
@@ -161,6 +164,10 @@ class Task final : private ProcessorHost {
   // The input has ended: the operators of this stage (see NodeTiming) release what they withhold.
   // Results for ordered topics get stamps of `stamp_time`. Requires: !continues_release().
   Status close_windows(std::uint32_t stage, Timestamp stamp_time = kNoTimestamp);
+  // The input has reached `time` without a record. The operators that follow the stamps learn that
+  // from announce_time(). Once they have released their results, call advance_stage() for each stage.
+  void announce_time(Timestamp time);
+  Status advance_stage(std::uint32_t stage, Timestamp time);
   // When the next of them is due, milliseconds since 1970; INT64_MAX: none.
   Timestamp next_wall_clock_punctuation() const { return wall_clock_punctuations_.next_due(); }
   // After init(): a stream-time punctuator will run at the next record, although the task has
@@ -233,9 +240,11 @@ class Task final : private ProcessorHost {
   };
   struct Step {
     NodeId id = 0;
+    std::unique_ptr<NodeClock> clock;
     std::unique_ptr<Node> node;
     std::vector<StoreCache*> caches;  // those through which the node emits
     NodeTiming timing;
+    std::int64_t idle_lag_ms = 0;  // also allows for the commits at each topic
   };
 
   // The stream-time punctuators are due.
@@ -249,6 +258,7 @@ class Task final : private ProcessorHost {
   struct Closing {
     std::uint32_t stage = 0;
     Timestamp stamp_time = kNoTimestamp;
+    bool closes_all = true;  // otherwise it releases what is due at that time
     bool has_begun = false;
     std::size_t step = 0;
     std::optional<Timestamp> time = {};  // to which that step advances
@@ -306,12 +316,14 @@ class Task final : private ProcessorHost {
   Status advance_idle_time();
   void advance(const Step& step, Timestamp time);
   bool is_releasing() const;
+  Status begin_closing(const Closing& closing);
   Status continue_advance(std::string_view activity);
   void set_closing(bool is_closing);
   // These return false if the task must commit before they are called again.
   bool continue_with(Punctuating punctuating);
   bool continue_with(Idling& idling);
   bool continue_with(Closing& closing);
+  static Timestamp closing_time(const Step& step, const Closing& closing);
   Status status_in(std::string_view activity) const;
   void flush(const Step& step, bool early);
   void flush_caches(bool early);

@@ -140,7 +140,7 @@ std::optional<Stamp> TaskOrder::head_key(std::size_t index, Stamp direct_frontie
   if (fifos_.buffered(index) == 0 || fifos_.blocker(index).has_value()) {
     return std::nullopt;
   }
-  const Stamp key{fifos_.front(index).front().timestamp, input.options.source};
+  const Stamp key = key_of(index, fifos_.front(index).front(), input.options.source);
   return key < direct_frontier ? std::optional(key) : std::nullopt;
 }
 
@@ -237,7 +237,7 @@ PartitionGroup::Run TaskOrder::stamp_run(const Choice& choice,
                                          std::span<const RecordView> records) {
   const std::uint64_t source = inputs_[choice.input].options.source;
   const std::size_t most = records.size();
-  Stamp stamp = stamp_of_input(records[0].timestamp, source, last_);
+  Stamp stamp = stamp_of_input(key_of(choice.input, records[0], source), last_);
   const Stamp until =
       options_.releases ? std::min(choice.until, stamp_after(stamp.time)) : choice.until;
   if (direct_places_.size() < most) {
@@ -246,11 +246,11 @@ PartitionGroup::Run TaskOrder::stamp_run(const Choice& choice,
   direct_places_[0].stamp = stamp;
   std::size_t count = 1;
   for (; count < most; ++count) {
-    const Timestamp time = records[count].timestamp;
-    if (time < 0 || Stamp{time, source} >= until) {
+    const Stamp key = key_of(choice.input, records[count], source);
+    if (key.time < 0 || key >= until) {
       break;
     }
-    stamp = stamp_of_input(time, source, stamp);
+    stamp = stamp_of_input(key, stamp);
     direct_places_[count].stamp = stamp;
   }
   places_ = std::span(direct_places_).first(count);
@@ -325,7 +325,8 @@ InputProgress TaskOrder::progress(std::size_t input) const {
     progress.next = of.held.empty() ? frontier_ : std::min(frontier_, of.held.head_stamp());
     progress.cursor = of.held.cursor();
   } else if (fifos_.buffered(input) != 0) {
-    progress.next = stamp_of_input(fifos_.front(input).front().timestamp, of.options.source, last_);
+    progress.next =
+        stamp_of_input(key_of(input, fifos_.front(input).front(), of.options.source), last_);
   }
   progress.next = std::max({progress.next, last_, of.committed_next});
   if (options_.shares_time) {

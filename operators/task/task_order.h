@@ -8,6 +8,7 @@
 #include <weir/operators/internal/late_records.h>
 #include <weir/operators/task_time.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -62,6 +63,8 @@ class TaskOrder {
 
   // The highest time that was fetched.
   Timestamp seen() const { return seen_; }
+  // The input has reached this time without a record.
+  void announce(Timestamp time) { seen_ = std::max(seen_, time); }
   Stamp frontier() const { return frontier_; }
   // Whether it has records that need a higher frontier.
   bool is_holding() const;
@@ -133,6 +136,11 @@ class TaskOrder {
     std::vector<Offset> ends;
   };
 
+  // The stamp of a record in a FIFO, unless it is out of order.
+  Stamp key_of(std::size_t fifo, const RecordView& record, std::uint64_t source) const {
+    const std::int32_t nanos = fifos_.nanos_of(fifo, record);
+    return {record.timestamp, nanos == 0 ? source : fractional_source(source, nanos)};
+  }
   void accept_offer();
   bool has_unstamped_head() const;
   bool is_awaiting() const;

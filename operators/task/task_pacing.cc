@@ -25,7 +25,7 @@ void Task::pace_caches() {
   for (std::size_t i = ids.size(); i-- > 0;) {
     const PlanNode& node = plan.nodes[ids[i]];
     const bool only_forwards =
-        node.forwards_changes || (node.kind == NodeKind::kSink && !node.topics.empty());
+        node.op == Operator::kToStream || (node.kind == NodeKind::kSink && !node.topics.empty());
     if (!only_forwards || before_functions.contains(ids[i])) {
       before_functions.insert(node.parents.begin(), node.parents.end());
     }

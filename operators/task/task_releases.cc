@@ -106,16 +106,42 @@ bool Task::continue_with(Idling& idling) {
   }
   for (; idling.step < steps_.size() && !release_pauses_.any(); ++idling.step) {
     const Step& step = steps_[idling.step];
-    advance(step, idling.time - step.timing.lag_ms);
+    advance(step, idling.time - step.idle_lag_ms);
   }
   return idling.step == steps_.size();
 }
 
 Status Task::close_windows(std::uint32_t stage, Timestamp stamp_time) {
+  return begin_closing({stage, stamp_time});
+}
+
+void Task::announce_time(Timestamp time) {
+  if (order_ != nullptr) {
+    order_->announce(time);
+  }
+}
+
+Status Task::advance_stage(std::uint32_t stage, Timestamp time) {
+  return begin_closing({.stage = stage, .stamp_time = time, .closes_all = false});
+}
+
+// Input may follow, so an operator that has nothing to release keeps its time.
+Timestamp Task::closing_time(const Step& step, const Closing& closing) {
+  if (step.timing.stage != closing.stage) {
+    return kNoTimestamp;
+  }
+  if (closing.closes_all) {
+    return step.node->closing_time();
+  }
+  const Timestamp time = closing.stamp_time - step.timing.lag_ms;
+  return step.node->next_release_time() <= time && !step.clock->is_detached() ? time : kNoTimestamp;
+}
+
+Status Task::begin_closing(const Closing& closing) {
   has_work_ = true;
   start_timer();
   set_closing(true);
-  rest_of_advance_ = Closing{stage, stamp_time};
+  rest_of_advance_ = closing;
   return continue_advance("closing windows at the end of the input");
 }
 
@@ -132,10 +158,10 @@ bool Task::continue_with(Closing& closing) {
   for (; closing.step < steps_.size() && !release_pauses_.any(); ++closing.step) {
     const Step& step = steps_[closing.step];
     if (!closing.time.has_value()) {  // only once, because a timer that fires may set a later one
-      closing.time = step.timing.stage == closing.stage ? step.node->closing_time() : kNoTimestamp;
+      closing.time = closing_time(step, closing);
     }
     const Timestamp time = *closing.time;
-    if (release_schedule_ != nullptr) {
+    if (release_schedule_ != nullptr && closing.closes_all) {
       release_schedule_->close(closing.step, time, closing.stamp_time);
     }
     if (release_pauses_.any()) {

@@ -118,6 +118,16 @@ Result<std::optional<TimerQueue::Timer>> TimerQueue::pop(Timestamp limit) {
   return std::optional<Timer>();
 }
 
+Result<std::optional<TimerQueue::Timer>> TimerQueue::pop(ByteView key, Timestamp limit) {
+  std::optional<Timer> first;
+  WEIR_TRY(rows_.fetch(key, {.to = limit}, [&](const state::TimedRow& row) {
+    first = Timer{row.time, std::string(key)};
+    return false;
+  }));
+  WEIR_TRY(first.has_value() ? cancel(key, first->time).status() : Status());
+  return first;
+}
+
 Result<Timestamp> TimerQueue::last_time() {
   Timestamp last = kNoTimestamp;
   WEIR_TRY(rows_.scan({.reverse = true, .includes_expired = true}, [&](const state::TimedRow& row) {

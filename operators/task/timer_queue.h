@@ -44,6 +44,8 @@ class TimerQueue {
   Timestamp next_time() const { return heap_.empty() ? unloaded_.time : heap_.front().time; }
   // Deletes and returns the first timer with a time of at most `limit`.
   Result<std::optional<Timer>> pop(Timestamp limit);
+  // The same among those of one key. Scans all times unless the store has indexed_timer_schema().
+  Result<std::optional<Timer>> pop(ByteView key, Timestamp limit);
   // The time of the last timer; kNoTimestamp if there is none.
   Result<Timestamp> last_time();
 

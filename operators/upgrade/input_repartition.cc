@@ -21,7 +21,7 @@ Status repartition_input(Plan& plan, const std::string& input) {
     if (node.kind == NodeKind::kSource && !node.is_internal) {
       const bool reads = std::ranges::count(node.topics, input) > 0;
       is_read = is_read || reads;
-      loads_first = loads_first || (reads && node.loads_first);
+      loads_first = loads_first || (reads && node.input.loads_first);
       std::ranges::replace(node.topics, input, topic);
     }
   }
@@ -35,22 +35,17 @@ Status repartition_input(Plan& plan, const std::string& input) {
   }
   plan.repartition_topics.push_back({topic, 0, {"bytes", "bytes"}});
   const auto source_id = static_cast<NodeId>(plan.nodes.size());
-  PlanNode sink;
-  sink.kind = NodeKind::kSink;
-  sink.name = topic + "-sink";
+  PlanNode sink(Operator::kSink, topic + "-sink",
+                std::make_shared<SinkFactory<Raw, Raw>>(topic, false));
   sink.parents = {source_id};
   sink.topics = {topic};
   sink.is_internal = true;
-  sink.factory = std::make_shared<SinkFactory<Raw, Raw>>(topic, false);
-  PlanNode source;
-  source.kind = NodeKind::kSource;
-  source.name = topic + "-input";
+  PlanNode source(Operator::kSource, topic + "-input", std::make_shared<SourceFactory<Raw, Raw>>());
   source.children = {source_id + 1};
   source.child_names = {sink.name};
   source.topics = {input};
-  source.loads_first = loads_first;
+  source.input.loads_first = loads_first;
   source.key = source.value = type_info<Raw>();
-  source.factory = std::make_shared<SourceFactory<Raw, Raw>>();
   plan.nodes.push_back(std::move(source));
   plan.nodes.push_back(std::move(sink));
   return {};

@@ -32,7 +32,7 @@ std::set<std::string> stores_reached(const Plan& plan, const SubTopology& part, 
   std::set<std::string> stores;
   for (const NodeId id : part.nodes) {
     const PlanNode& node = plan.nodes[id];
-    if (reached.contains(id) && !node.assumes_partitioned) {
+    if (reached.contains(id) && node.op != Operator::kPartitionClaim) {
       reached.insert(node.children.begin(), node.children.end());
       stores.insert(node.stores.begin(), node.stores.end());
       stores.insert(node.read_stores.begin(), node.read_stores.end());
@@ -84,7 +84,7 @@ PlacementScope scope_of(const Plan& plan, const SourceGroup& group, const AppOpt
     key_serdes.insert(plan.nodes[id].key.serde);
     for (const std::string& topic : plan.nodes[id].topics) {
       if (plan.is_repartition_topic(topic)) {
-        scope.requires_murmur2 = scope.requires_murmur2 || !plan.nodes[id].follows_left_rows;
+        scope.requires_murmur2 = scope.requires_murmur2 || !plan.nodes[id].input.follows_left_rows;
       } else {
         scope.topics.push_back(topic);
         scope.accepts_split = scope.accepts_split || accepted.kept.contains(topic);

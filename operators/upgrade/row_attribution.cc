@@ -51,21 +51,6 @@ std::string source_key_layout(const Plan& plan, const std::string& store) {
   return topic == plan.repartition_topics.end() ? std::string() : topic->layout.key;
 }
 
-bool follows_partition_claim(const Plan& plan, const std::string& store) {
-  for (NodeId claim = 0; claim < plan.nodes.size(); ++claim) {
-    if (!plan.nodes[claim].assumes_partitioned) {
-      continue;
-    }
-    const std::vector<bool> follows = nodes_from(plan, claim);
-    for (NodeId id = 0; id < plan.nodes.size(); ++id) {
-      if (follows[id] && writes_store(plan.nodes[id], store)) {
-        return true;
-      }
-    }
-  }
-  return false;
-}
-
 // Operators describe their other stores by parameters. A processor's timers have some too.
 bool is_of_processor(const PlanStore& store) {
   return !store.is_keyed_by_record && !store.has_paired_keys &&
@@ -122,7 +107,7 @@ RowAttribution attribute_rows(const Plan& plan, const std::string& store,
   rows.needs_task_time =
       of.is_buffer ||
       (!of.is_keyed_by_record && (of.schema.is_timed() || of.layout.value.starts_with("join<")));
-  if (follows_partition_claim(plan, store)) {
+  if (stores_behind_claims(plan).contains(store)) {
     rows.obstacle = "it follows assume_partitioned(), so its keys are not those of the input";
   } else if (of.layout.key.starts_with("join<")) {
     attribute_join_rows(of, rows);

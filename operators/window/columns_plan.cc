@@ -84,7 +84,7 @@ Handle plan_columns(const GroupInput& input, StoreDeclaration store, const Colum
       std::make_shared<const ColumnSummary>(columns);
   apply_window_options(plan, node);
   if (windows == nullptr && !columns.depends_on_order) {
-    plan.set_order_use(node, OrderUse::kNone);
+    plan.ignore_order(node);
   }
   if (columns.has_states) {
     add_states_store(plan, node, store);

@@ -21,9 +21,7 @@ class ProcessingTimeWindows final : public WindowLogic {
         options_(parts.options),
         task_(parts.site.task),
         host_(parts.host),
-        time_(*parts.processing_time) {
-    windows_->ignore_record_times();
-  }
+        time_(*parts.processing_time) {}
 
   bool init() override {
     windows_->init();

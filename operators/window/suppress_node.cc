@@ -1,5 +1,6 @@
 #include "operators/calendar/window_shape.h"
 #include "operators/plan/time_plan.h"
+#include "operators/task/node_clock.h"
 #include "operators/window/suppress_buffer.h"
 
 #include <weir/operators/internal/suppress_node.h>
@@ -24,6 +25,7 @@ SuppressNodeBase::SuppressNodeBase(const NodeSlot& slot, Wiring& wiring,
     : site_{wiring.task(), slot.name},
       options_(options),
       sends_old_values_(slot.sends_old_values),
+      clock_(node_clock_of(wiring)),
       released_through_(wiring.operator_time(slot.stores.front())),
       buffer_(std::make_unique<SuppressBuffer>(
           wiring.store(slot.stores.front()).store(),
@@ -81,7 +83,7 @@ void SuppressNodeBase::hold(const SuppressedChange& change, Flow& flow) {
                                   .old_value = change.old_value,
                                   .new_value = change.new_value,
                                   .buffer_time = buffer_time}));
-  advance_time(time, flow);
+  advance_time(clock_.admit(time), flow);
   if (is_over_bound()) {
     const bool by_records = buffer_->size() > options_.records_max;
     site_.task.fail(Error(

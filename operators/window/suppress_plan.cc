@@ -1,6 +1,5 @@
-#include "operators/window/suppress_plan.h"
-
 #include "operators/calendar/window_shape.h"
+#include "operators/plan/plan.h"
 
 #include <weir/operators/internal/suppress_node.h>
 #include <weir/operators/internal/window_node.h>
@@ -25,7 +24,6 @@ class SuppressFactory final : public NodeFactory {
         options_.until_window_closes && options_.windows->kind != WindowKind::kSession;
     return options_.delay_ms + (adds_size ? options_.windows->size_ms : 0);
   }
-  bool is_final() const { return options_.until_window_closes; }
 
  private:
   SuppressOptions options_;
@@ -35,8 +33,8 @@ class SuppressFactory final : public NodeFactory {
 // The windows of the nearest aggregation upstream; among several, those with the longest grace.
 WindowShapePtr upstream_windows(const Plan& plan, NodeId id) {
   const PlanNode& node = plan.nodes[id];
-  if (const auto* factory = dynamic_cast<const WindowFactoryBase*>(node.factory.get())) {
-    return factory->options().shape;
+  if (node.windows != nullptr) {
+    return node.windows->shape;
   }
   WindowShapePtr found;
   for (const NodeId parent : node.parents) {
@@ -50,7 +48,7 @@ WindowShapePtr upstream_windows(const Plan& plan, NodeId id) {
 
 // Empty if the rule can be applied to the table.
 std::string_view suppress_mistake(const SuppressOptions& options, const PlanNode& table) {
-  if (table.is_versioned) {
+  if (table.table.is_versioned) {
     return "the table is versioned: keep it in a KvStore";
   }
   if (!options.until_window_closes) {
@@ -66,18 +64,6 @@ std::string_view suppress_mistake(const SuppressOptions& options, const PlanNode
 }
 
 }  // namespace
-
-bool is_final_suppress(const PlanNode& node) {
-  const auto* factory = dynamic_cast<const SuppressFactory*>(node.factory.get());
-  return factory != nullptr && factory->is_final();
-}
-
-bool feeds_final_suppress(const Plan& plan, NodeId id) {
-  const PlanNode& node = plan.nodes[id];
-  return is_final_suppress(node) || std::ranges::any_of(node.children, [&](NodeId child) {
-           return feeds_final_suppress(plan, child);
-         });
-}
 
 Handle add_suppress(const Handle& table, SuppressOptions options, SuppressTypes types) {
   constexpr std::string_view kPrefix = "KTABLE-SUPPRESS-";
@@ -113,10 +99,12 @@ Handle add_suppress(const Handle& table, SuppressOptions options, SuppressTypes 
   }
 
   plan.request_old_values(table.node, PlanBuilder::Materialize::kIfNeeded);
-  const bool limits_rate = !options.until_window_closes;
-  const NodeId node = plan.add_node(
-      {table.node}, name, std::make_shared<SuppressFactory>(std::move(options), types.make_node));
-  plan.plan().nodes[node].limits_rate = limits_rate;
+  const Operator op = options.until_window_closes ? Operator::kFinalSuppress : Operator::kRateLimit;
+  const std::int64_t grace_ms = options.delay_ms;
+  const NodeId node =
+      plan.add_node(op, {table.node}, name,
+                    std::make_shared<SuppressFactory>(std::move(options), types.make_node));
+  plan.plan().nodes[node].traits.grace_ms = grace_ms;
   plan.add_store(node, store, types.store, false);
   plan.plan().stores.back().is_buffer = true;
   // A windowed key is stored in the partition of the record's key, not in that of its own bytes.

@@ -60,7 +60,7 @@ NodeId plan_table_top(PlanBuilder& plan, GroupId group, const StoreDeclaration& 
       plan.add_table_aggregation(group, false, store, repartition, std::move(factory));
   plan.plan().stores.back().is_keyed_by_record = false;
   plan.plan().stores.back().has_paired_keys = true;
-  plan.set_order_use(node, OrderUse::kNone);
+  plan.ignore_order(node);
   return node;
 }
 
@@ -87,7 +87,7 @@ Handle plan_top(const GroupInput& input, const StoreDeclaration& records, const 
   plan.plan().stores.back().is_keyed_by_record = false;
   plan.plan().stores.back().has_paired_keys = true;
   if (windows == nullptr) {
-    plan.set_order_use(node, OrderUse::kNone);
+    plan.ignore_order(node);
   }
   apply_window_options(plan, node);
   return {input.plan, node};
@@ -97,7 +97,7 @@ GroupInput plan_top_filter(GroupInput input, std::string_view name, FactoryPtr f
   PlanBuilder& plan = *input.plan;
   if (plan.group(input.group).key_changed) {
     const NodeId filter = plan.add_node(
-        {plan.group(input.group).parent},
+        Operator::kTopFilter, {plan.group(input.group).parent},
         name.empty() ? plan.next_name("KSTREAM-FILTER-") : fmt::format("{}-candidates", name),
         std::make_shared<TopFilterUnlessSkipping>(std::move(factory)));
     input.group = add_unshared_group(plan, input.group, filter);

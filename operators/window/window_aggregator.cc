@@ -24,7 +24,8 @@ WindowAggregator::WindowAggregator(const WindowParts& parts)
       host_(parts.host),
       processing_time_(parts.processing_time),
       states_(parts.states),
-      bounds_(parts.bounds) {
+      bounds_(parts.bounds),
+      clock_(parts.clock) {
   if (input_.objects != nullptr) {
     merged_ = input_.objects->make_aggregate();
     if (shape_.is_aligned() && (!input_.objects->traits.is_cheap || states_ != nullptr)) {
@@ -87,14 +88,15 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
     return true;
   }
   // A record never belongs to a window that its own timestamp closes.
-  if (time >= next_close_ && (follows_records_ || open_from_ < 0)) {
-    advance_time(follows_records_ ? time : 0, flow);
+  const Timestamp reached = clock_.admit(time);
+  if (reached >= next_close_ && (processing_time_ == nullptr || open_from_ < 0)) {
+    advance_time(processing_time_ == nullptr ? reached : 0, flow);
   }
   if (release_.is_paused() && shape_.kind == WindowKind::kSession &&
       time - shape_.size_ms < open_from_) [[unlikely]] {
     release_.finish();  // the record may merge closed sessions
   }
-  time_ = std::max(time_, time);
+  time_ = std::max(time_, reached);
   is_late_ = false;
   bool is_on_time = true;
   site_.guard(flow, [&] { is_on_time = aggregate(key, flow); });
@@ -309,7 +311,8 @@ void WindowAggregator::refuse_early_loss(const Flow& flow) {
 }
 
 void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
-  if (options_.clock != WindowClock::kPerInput && follows_records_) {
+  if (options_.clock != WindowClock::kPerInput && processing_time_ == nullptr &&
+      !clock_.is_limited()) {
     time = std::max(time, rows_.observed_time());  // reached in an earlier run
   }
   time_ = std::max(time_, time);
@@ -320,6 +323,9 @@ void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
   }
   open_from_ = after;
   next_close_ = shape_.closes_at(open_from_);
+  if (!emits_on_close() && clock_.is_limited()) {
+    retain_unemitted();  // at the end of the input, records can be any distance ahead
+  }
   if (!emits_on_close() || after == before) {
     return;
   }

@@ -2,6 +2,7 @@
 
 #include "operators/calendar/window_shape.h"
 #include "operators/task/decoded_rows.h"
+#include "operators/task/node_clock.h"
 #include "operators/task/release_pauses.h"
 
 #include <weir/operators/internal/window_node.h>
@@ -19,6 +20,7 @@ struct WindowParts {
   StoreCache& cache;
   StoreBounds& bounds;
   ReleasePauses& pauses;
+  NodeClock& clock;
   const NodeSlot& slot;          // only for constructors
   const WindowOptions& options;  // owned by the plan
   WindowInput input;
@@ -50,7 +52,6 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
 
   bool init() final;
   bool process(ByteView key, Flow& flow) final;
-  void ignore_record_times() final { follows_records_ = false; }
   void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final;
   void advance_time(Timestamp time, Flow& flow) final;
   void flush_buffered(Timestamp stream_time, bool early) final;
@@ -183,13 +184,13 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   const Timestamp* processing_time_;
   RowStates* states_;
   StoreBounds& bounds_;
+  NodeClock& clock_;
   std::optional<DecodedRows> decoded_;
   std::unique_ptr<AggregateObject> merged_;
   Timestamp next_close_ = 0;    // open_from_ does not change before this time
   Timestamp pending_from_ = 0;  // no open or unemitted window has a lower position
   Timestamp time_ = 0;          // the highest seen in this run
-  bool follows_records_ = true;
-  bool is_late_ = false;  // the current record was counted as late
+  bool is_late_ = false;        // the current record was counted as late
   std::array<char, sizeof(std::int64_t)> count_{};
   std::optional<std::string> seed_;  // of the update in progress
   std::string old_value_;

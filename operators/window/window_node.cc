@@ -1,4 +1,4 @@
-#include "operators/window/suppress_plan.h"
+#include "operators/plan/record_path.h"
 #include "operators/window/window_aggregator.h"
 
 #include <weir/operators/internal/window_plan.h>
@@ -41,7 +41,6 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
   }
   takes_null_values_ = input.takes_null_values;
   counts_partials_ = options.counts_partials;
-  reads_final_results_ = reads_final_results(*slot.plan, slot.id);
   has_final_results_ = options.emit == Emit::kOnClose || feeds_final_suppress(*slot.plan, slot.id);
   const std::string& store = slot.stores.front();
   row_states_ = make_row_states(slot, wiring);
@@ -50,6 +49,7 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
       .cache = wiring.store(store),
       .bounds = store_bounds_of(wiring),
       .pauses = release_pauses_of(wiring),
+      .clock = node_clock_of(wiring),
       .slot = slot,
       .options = options,
       .input = input,

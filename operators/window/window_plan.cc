@@ -1,4 +1,5 @@
 #include "operators/calendar/window_shape.h"
+#include "operators/plan/graph.h"
 #include "operators/plan/plan.h"
 
 #include <weir/operators/internal/window_plan.h>
@@ -29,6 +30,7 @@ NodeId partitioned_input(const GroupInput& input, const std::string& default_nam
   PlanBuilder& plan = *input.plan;
   PlanBuilder::Group& group = plan.group(input.group);
   if (!group.key_changed) {
+    plan.offer_crossing(group.parent, input.repartition);
     return group.parent;
   }
   if (group.name.empty()) {
@@ -87,21 +89,23 @@ void skip_count_name(PlanBuilder& plan, const WindowOptions& options) {
 }
 
 void apply_window_options(PlanBuilder& plan, NodeId node) {
-  const auto* factory =
-      dynamic_cast<const WindowFactoryBase*>(plan.plan().nodes[node].factory.get());
-  if (factory == nullptr) {
+  const WindowOptions* const windows = plan.plan().nodes[node].windows;
+  if (windows == nullptr) {
     return;
   }
-  if (factory->options().emit == Emit::kOnClose) {
+  Traits& traits = plan.plan().nodes[node].traits;
+  traits.changes_times = windows->shape->is_processing_time;
+  traits.grace_ms = windows->shape->grace_ms;
+  if (windows->emit == Emit::kOnClose) {
     // Only the task's time tells which rows were emitted, so they cannot move to another partition.
     plan.plan().stores.back().is_keyed_by_record = false;
   }
-  if (factory->options().shape->is_processing_time && factory->options().counts_partials) {
-    plan.set_order_use(node, OrderUse::kNone);
+  if (windows->shape->is_processing_time && windows->counts_partials) {
+    plan.ignore_order(node);
   }
-  if (factory->options().late_topic.has_value()) {
+  if (windows->late_topic.has_value()) {
     // Only declares the topic. The aggregation writes to it.
-    plan.add_sink(*factory->options().late_topic, node, std::make_shared<const PassFactory>());
+    plan.add_sink(*windows->late_topic, node, std::make_shared<const PassFactory>());
   }
 }
 
@@ -118,41 +122,33 @@ void require_aligned_windows(PlanBuilder& plan, const WindowOptions& options,
   }
 }
 
-bool uses_processing_time(const NodeFactory* factory) {
-  const auto* windows = dynamic_cast<const WindowFactoryBase*>(factory);
-  return windows != nullptr && windows->options().shape->is_processing_time;
-}
-
 std::string describe_windows(const WindowOptions& options) {
   return options.shape->describe();
 }
 
 const WindowOptions* final_windows_before(const Plan& plan, NodeId node) {
   const PlanNode& at = plan.nodes[node];
-  if (const auto* factory = dynamic_cast<const WindowFactoryBase*>(at.factory.get())) {
-    const WindowOptions& options = factory->options();
+  if (at.windows != nullptr) {
     const bool is_final =
-        options.result_time == ResultTime::kWindowEnd && !options.shape->is_processing_time;
-    return is_final ? &options : nullptr;
+        at.windows->result_time == ResultTime::kWindowEnd && !at.uses_processing_time();
+    return is_final ? at.windows : nullptr;
   }
   const bool passes_on = at.kind == NodeKind::kProcessor && at.parents.size() == 1 &&
-                         at.stores.empty() && at.order_use != OrderUse::kProcessor;
+                         at.stores.empty() && !at.traits.changes_times;
   return passes_on ? final_windows_before(plan, at.parents.front()) : nullptr;
 }
 
 bool reads_final_results(const Plan& plan, NodeId node) {
   const PlanNode& window = plan.nodes[node];
-  const auto* factory = dynamic_cast<const WindowFactoryBase*>(window.factory.get());
-  if (factory == nullptr || factory->result_delay_ms() == 0 ||
-      factory->options().clock != WindowClock::kSingleInput) {
+  if (window.windows == nullptr || !window.withholds_results() ||
+      window.windows->clock != WindowClock::kSingleInput) {
     return false;
   }
-  const PlanNode& source = plan.nodes[window.parents.front()];
-  const auto writer = std::ranges::find_if(plan.nodes, [&](const PlanNode& other) {
-    return other.kind == NodeKind::kSink && other.is_internal && other.topics == source.topics;
-  });
-  return writer != plan.nodes.end() &&
-         final_windows_before(plan, writer->parents.front()) != nullptr;
+  const NodeId source = window.parents.front();
+  return plan.nodes[source].is_internal &&
+         any_node(plan, predecessors(plan, source, kAcrossTasks), [&](const PlanNode& writer) {
+           return final_windows_before(plan, writer.parents.front()) != nullptr;
+         });
 }
 
 TimeSlices slices_of(const Plan& plan, NodeId node, const WindowOptions& options) {
@@ -199,17 +195,19 @@ Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration
                                       store.name.empty()));
   }
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    nodes[i] = plan.add_processor(kPrefix, {nodes[i]}, parts[i].factory);
+    const Operator op =
+        parts[i].factory->windows() == nullptr ? Operator::kAggregate : Operator::kWindow;
+    nodes[i] = plan.add_processor(op, kPrefix, {nodes[i]}, parts[i].factory);
     if (i == 0) {
       plan.add_store(nodes[i], name, store, store.name.empty());
     } else {
       plan.plan().nodes[nodes[i]].stores.push_back(name);
     }
-    plan.plan().nodes[nodes[i]].takes_events = true;
     apply_window_options(plan, nodes[i]);
   }
   return {parts.front().input.plan,
-          plan.add_processor("COGROUPKSTREAM-MERGE-", std::move(nodes), std::move(merge))};
+          plan.add_processor(Operator::kCogroupMerge, "COGROUPKSTREAM-MERGE-", std::move(nodes),
+                             std::move(merge))};
 }
 
 std::int64_t WindowFactoryBase::result_delay_ms() const {

@@ -1,4 +1,4 @@
-#include "operators/plan/record_path.h"
+#include "operators/plan/graph.h"
 
 #include <weir/operators/lanes.h>
 #include <weir/operators/stream_builder.h>
@@ -248,7 +248,8 @@ TEST(Lanes, HaveTheirOwnSourceUpstream) {
   const Topology topology = std::move(b).build();
 
   const internal::Plan& plan = topology.plan();
-  const auto upstream = internal::upstream_of(plan, plan.sub_topologies.back().lanes.value());
+  const auto upstream =
+      internal::upstream(plan, plan.sub_topologies.back().lanes.value(), internal::kAcrossTasks);
   EXPECT_EQ(plan.nodes[upstream.back()].name, "bot-source");
 }
 

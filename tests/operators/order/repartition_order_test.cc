@@ -80,29 +80,6 @@ TEST(OrderPlan, ReportsTheTopicsThatItCannotOrder) {
   EXPECT_THAT(plan.unordered, ElementsAre(Key("loop-repartition"), Key("through")));
 }
 
-TEST(OrderPlan, ReportsTheOperatorsWhoseResultsCanDiffer) {
-  const auto windows = TimeWindows::tumbling(Ms(1000), kNoGrace);
-  StreamBuilder builder;
-  builder.from(kIn)
-      .repartition({.name = "before"})
-      .in_lanes(Lanes<Text, Text, std::int64_t>{"lanes"},
-                [](const Record<Text, Text>& /*record*/, auto& /*lane*/) { return Outcome::ok(); })
-      .group_by_key()
-      .windowed_by(windows)
-      .emit(Emit::kOnClose)
-      .count(WindowStore<Text, std::int64_t>{"first"})
-      .to_stream()
-      .map([](const Windowed<Text>& window, std::int64_t count) {
-        return std::pair(window.key, count);
-      })
-      .group_by_key()
-      .windowed_by(windows)
-      .count(WindowStore<Text, std::int64_t>{"second"});
-
-  EXPECT_THAT(internal::plan_order(std::move(builder).build().plan()).inexact,
-              ElementsAre(Key(::testing::StartsWith("KSTREAM-AGGREGATE-")), Key("lanes")));
-}
-
 // The number of keys that a left join has released after each record. As in Kafka Streams, the record at 16
 // does not release the one at 5, although its window has closed.
 TEST(LeftJoin, ReleasesAtTheSameRecordsAfterARestart) {

@@ -2,6 +2,7 @@
 
 #include <weir/operators/error_policies.h>
 #include <weir/operators/instances.h>
+#include <weir/operators/internal/advance_input.h>
 #include <weir/operators/read_only_store.h>
 #include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/task_time.h>
@@ -305,6 +306,8 @@ class App {
   std::vector<SessionStatus> session_status(const SessionQuery& query) const;
 
  private:
+  friend Result<std::unique_ptr<DrainWatch>> internal::advance_input(App& app, Timestamp time);
+
   class Impl;
   std::unique_ptr<Impl> impl_;
 };

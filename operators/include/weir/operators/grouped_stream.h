@@ -6,6 +6,7 @@
 #include <weir/operators/internal/asof_join.h>
 #include <weir/operators/internal/handover_node.h>
 #include <weir/operators/internal/key_limit.h>
+#include <weir/operators/internal/lossless_serde.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_nodes.h>
@@ -39,7 +40,8 @@ RepartitionFactories repartition_factories() {
           .source = make_factory<SourceFactory<K, V>>(),
           .layout = {layout_of<K>(), layout_of<V>()},
           .handover = handover_factory<K, V>(),
-          .has_optional_field = kIsOptional<K> || kIsOptional<V>};
+          .has_optional_field = kIsOptional<K> || kIsOptional<V>,
+          .may_omit_members = may_omit_members<PlainOf<V>>()};
 }
 
 }  // namespace internal
@@ -310,7 +312,7 @@ class GroupedStream : public NamedAggregations<GroupedStream<K, V>, internal::Pl
     if (keys_max_.has_value()) {
       internal::limit_keys(*plan_, node, *keys_max_);
     } else if (sizeof...(Functions) == 0) {  // a count
-      plan_->set_order_use(node, internal::OrderUse::kNone);
+      plan_->ignore_order(node);
     }
     return Table<Key, R>({plan_, node});
   }

@@ -132,7 +132,7 @@ class PreAggregatedStream
     const internal::NodeId node =
         plan_->add_aggregation(input.group, is_reduce, internal::declare_store<Key, A>(store.name),
                                input.repartition, internal::make_factory<Merger>(std::move(merge)));
-    plan_->set_order_use(node, internal::OrderUse::kNone);
+    plan_->ignore_order(node);
     return Table<Key, A>({plan_, node});
   }
 

@@ -433,7 +433,8 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
       core_.site().drop(DropReason::kNullKey, flow);
       return;
     }
-    const Timestamp time = core_.has_timers() ? core_.site().task.time_of(flow) : kNoTimestamp;
+    const Timestamp time =
+        core_.has_timers() ? core_.admit(core_.site().task.time_of(flow)) : kNoTimestamp;
     if (core_.has_timers() && !core_.advance_before_record(time, flow)) {
       return;
     }

@@ -73,6 +73,7 @@ class Stream {
   template <class F>
   using Result = internal::Owned<internal::ResultOf<F, K, V>>;
   using Kind = internal::JoinKind;
+  using Op = internal::Operator;
 
  public:
   /// @cond INTERNAL
@@ -84,14 +85,16 @@ class Stream {
   template <class F>
     requires internal::Predicate<F, K, V>
   Stream filter(F function) const {
-    return {add<internal::FilterNode<K, V, F, true>>("KSTREAM-FILTER-", std::move(function)),
+    return {add<internal::FilterNode<K, V, F, true>>(Op::kFilter, "KSTREAM-FILTER-",
+                                                     std::move(function)),
             key_changed_};
   }
   /// Keeps the records for which `function` returns false.
   template <class F>
     requires internal::Predicate<F, K, V>
   Stream filter_not(F function) const {
-    return {add<internal::FilterNode<K, V, F, false>>("KSTREAM-FILTER-", std::move(function)),
+    return {add<internal::FilterNode<K, V, F, false>>(Op::kFilter, "KSTREAM-FILTER-",
+                                                      std::move(function)),
             key_changed_};
   }
 
@@ -99,7 +102,8 @@ class Stream {
   template <class F>
     requires internal::ValueFunction<F, K, V>
   Stream<K, Result<F>> map_values(F function) const {
-    return {add<internal::MapValuesNode<K, V, F>>("KSTREAM-MAPVALUES-", std::move(function)),
+    return {add<internal::MapValuesNode<K, V, F>>(Op::kMapValues, "KSTREAM-MAPVALUES-",
+                                                  std::move(function)),
             key_changed_};
   }
 
@@ -108,9 +112,9 @@ class Stream {
   template <class F>
     requires internal::RangeFunction<F, K, V>
   Stream<K, internal::RangeElement<F, K, V>> flat_map_values(F function) const {
-    return {
-        add<internal::FlatMapValuesNode<K, V, F>>("KSTREAM-FLATMAPVALUES-", std::move(function)),
-        key_changed_};
+    return {add<internal::FlatMapValuesNode<K, V, F>>(Op::kFlatMapValues, "KSTREAM-FLATMAPVALUES-",
+                                                      std::move(function)),
+            key_changed_};
   }
 
   /// Replaces each key and value with the `std::pair` that `function` returns. The stream is
@@ -119,7 +123,7 @@ class Stream {
   template <class F>
     requires internal::PairFunction<F, K, V>
   Stream<internal::MappedKey<F, K, V>, internal::MappedValue<F, K, V>> map(F function) const {
-    return {add<internal::MapNode<K, V, F>>("KSTREAM-MAP-", std::move(function)), true};
+    return {add<internal::MapNode<K, V, F>>(Op::kMap, "KSTREAM-MAP-", std::move(function)), true};
   }
 
   /// Replaces each record with the elements of the range of `std::pair` that `function` returns.
@@ -128,14 +132,17 @@ class Stream {
     requires internal::PairRangeFunction<F, K, V>
   Stream<internal::FlatMappedKey<F, K, V>, internal::FlatMappedValue<F, K, V>> flat_map(
       F function) const {
-    return {add<internal::FlatMapNode<K, V, F>>("KSTREAM-FLATMAP-", std::move(function)), true};
+    return {
+        add<internal::FlatMapNode<K, V, F>>(Op::kFlatMap, "KSTREAM-FLATMAP-", std::move(function)),
+        true};
   }
 
   /// Replaces each key with the result of `function`. Repartitioning is as for `map()`.
   template <class F>
     requires internal::ValueFunction<F, K, V>
   Stream<Result<F>, V> select_key(F function) const {
-    return {add<internal::SelectKeyNode<K, V, F>>("KSTREAM-KEY-SELECT-", std::move(function)),
+    return {add<internal::SelectKeyNode<K, V, F>>(Op::kSelectKey, "KSTREAM-KEY-SELECT-",
+                                                  std::move(function)),
             true};
   }
 
@@ -144,13 +151,16 @@ class Stream {
   template <class F>
     requires internal::RecordFunction<F, K, V>
   Stream peek(F function) const {
-    return {add<internal::PeekNode<K, V, F>>("KSTREAM-PEEK-", std::move(function)), key_changed_};
+    return {add<internal::PeekNode<K, V, F>>(Op::kMapValues, "KSTREAM-PEEK-", std::move(function)),
+            key_changed_};
   }
   /// Calls `function` for each record and ends the stream. `name` names the operator.
   template <class F>
     requires internal::RecordFunction<F, K, V>
   void for_each(F function, std::string_view name = {}) const {
-    rename(add<internal::ForEachNode<K, V, F>>("KSTREAM-FOREACH-", std::move(function)), name);
+    rename(
+        add<internal::ForEachNode<K, V, F>>(Op::kForEach, "KSTREAM-FOREACH-", std::move(function)),
+        name);
   }
 
   /// Returns a stream with the records of both streams, which must belong to the same builder. See
@@ -160,9 +170,14 @@ class Stream {
       handle_.plan->mistake("merge() of streams of two builders");
       return *this;
     }
-    return {{handle_.plan,
-             handle_.plan->add_processor("KSTREAM-MERGE-", {handle_.node, other.handle_.node},
-                                         internal::make_factory<internal::MergeFactory<K, V>>())},
+    if constexpr (internal::NullableSerdeable<K> && internal::NullableSerdeable<V>) {
+      for (const internal::NodeId input : {handle_.node, other.handle_.node}) {
+        handle_.plan->offer_crossing(input, internal::repartition_factories<K, V>());
+      }
+    }
+    return {{handle_.plan, handle_.plan->add_processor(
+                               Op::kMerge, "KSTREAM-MERGE-", {handle_.node, other.handle_.node},
+                               internal::make_factory<internal::MergeFactory<K, V>>())},
             key_changed_ || other.key_changed_};
   }
 
@@ -175,8 +190,8 @@ class Stream {
   template <class F>
     requires internal::ValueFunction<F, K, V>
   GroupedStream<Result<F>, V> group_by(F function) const {
-    const internal::Handle node =
-        add<internal::SelectKeyNode<K, V, F>>("KSTREAM-KEY-SELECT-", std::move(function));
+    const internal::Handle node = add<internal::SelectKeyNode<K, V, F>>(
+        Op::kSelectKey, "KSTREAM-KEY-SELECT-", std::move(function));
     return {handle_.plan, handle_.plan->add_group(node.node, true, true)};
   }
 
@@ -573,10 +588,10 @@ class Stream {
   }
 
   template <class Node, class F>
-  internal::Handle add(std::string_view prefix, F function) const {
+  internal::Handle add(Op op, std::string_view prefix, F function) const {
     using Factory = internal::FunctionFactory<Node, K, V, F>;
     return {handle_.plan,
-            handle_.plan->add_processor(prefix, {handle_.node},
+            handle_.plan->add_processor(op, prefix, {handle_.node},
                                         internal::make_factory<Factory>(std::move(function)))};
   }
   template <class Node, class F, class... Stores>
@@ -584,11 +599,10 @@ class Stream {
     using Factory = internal::ProcessorFactory<Node, K, V, F>;
     const internal::NodeId input = input_of_stores(stores...);
     const internal::NodeId node = handle_.plan->add_processor(
-        prefix, {input},
+        Op::kProcessor, prefix, {input},
         internal::make_factory<Factory>(std::move(supply),
                                         (internal::holds_event_timers(stores) || ...)));
     (internal::connect_processor_store(*handle_.plan, node, stores), ...);
-    handle_.plan->set_order_use(node, internal::OrderUse::kProcessor);
     if (key_changed_ && sizeof...(Stores) > 0 && input == handle_.node) {
       handle_.plan->mark_key_change(node);
     }

@@ -80,6 +80,14 @@ class Table {
     to_stream().to(topic);
   }
 
+  /// Makes this table, and those that it is derived from, forward every update. Otherwise the
+  /// record cache forwards only the last update of a key before each commit, which a filter or a
+  /// function behind `to_stream()` would notice. It cannot follow `pre_aggregate()`.
+  Table every_update() const {
+    handle_.plan->forward_every_update(handle_.node);
+    return *this;
+  }
+
   /// Deletes a row from this table's store when stream time is `ttl` past the row's timestamp.
   Table<K, std::optional<Value>> expire_after(std::chrono::milliseconds ttl) const {
     internal::add_table_ttl(handle_, ttl);
@@ -428,7 +436,7 @@ class GroupedTable : public NamedAggregations<GroupedTable<K, V>, K, V, KvStore>
         plan_->add_table_aggregation(group_, is_reduce, store.declaration(), repartition(),
                                      internal::make_factory<Factory>(std::move(policy)));
     if constexpr (std::is_same_v<Policy, internal::TableCountPolicy>) {
-      plan_->set_order_use(node, internal::OrderUse::kNone);
+      plan_->ignore_order(node);
     }
     return Table<K, std::optional<A>>({plan_, node});
   }

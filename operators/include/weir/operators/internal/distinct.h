@@ -12,6 +12,7 @@
 namespace weir::internal {
 
 class ExpiryQueue;
+class NodeClock;
 
 // Remembers each identity until the operator's time is `within_ms` past its first record.
 class DistinctCore : public Node {
@@ -36,6 +37,7 @@ class DistinctCore : public Node {
 
   state::KeyValueStore& store_;
   std::unique_ptr<ExpiryQueue> queue_;
+  NodeClock& clock_;
   Timestamp& time_;
   std::int64_t within_ms_;
 };

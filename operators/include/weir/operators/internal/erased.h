@@ -95,7 +95,7 @@ class ErasedEmitter {
   virtual void forward(const void* key, void* value, void* old_value, Flow& flow) = 0;
 };
 
-// A table operator whose rows a join can compute from the rows of its parent.
+// The factory of an Operator::kMapTable, whose rows a join can compute from those of its parent.
 class MappedTableFactory : public NodeFactory {
  public:
   virtual SerdeFactory input_serde() const = 0;

@@ -38,6 +38,7 @@ class ProcessorHost;
 class SinkBuffer;
 class StoreCache;
 struct Plan;
+struct WindowOptions;
 
 // What travels beside key and value.
 struct Flow {
@@ -545,6 +546,8 @@ class NodeFactory {
   // How far the node's time may be past the timestamp of a result that it still withholds, such as
   // window size plus grace period.
   virtual std::int64_t result_delay_ms() const { return 0; }
+  // Of an aggregation; null without windows.
+  virtual const WindowOptions* windows() const { return nullptr; }
   // Whether the node uses of a value only whether it is null.
   virtual bool only_counts() const { return false; }
   // Of a sink to a user's topic: calls prepare_output() of its serdes.

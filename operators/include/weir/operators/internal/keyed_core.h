@@ -53,6 +53,10 @@ class KeyedCore : public Node {
   }
   KeyedCore(const NodeSlot& slot, Wiring& wiring, const KeyedOptions& options);
 
+  // Fires the timers that precede a record of the key, and returns the time that it has reached.
+  // nullopt: they need several commits, and the record comes again.
+  std::optional<Timestamp> advance_before_record(ByteView key, const Flow& flow);
+
   virtual void on_timer(ByteView key, Timestamp time) = 0;
 
   ProcessorCore core_;

@@ -69,16 +69,14 @@ class KeyedNode final : public KeyedCore {
 
   template <class Call>
   void process(const Key& key, Flow& flow, Call&& call) {
-    const Timestamp time = task().time_of(flow);
-    if (!core_.advance_before_record(timer_time(time), flow)) {
+    key_bytes_.clear();
+    if (!core_.site().guard(flow, [&] { Serde<Key>::write(key, key_bytes_); })) {
       return;
     }
-    core_.run(flow, [&] {
-      key_bytes_.clear();
-      Serde<Key>::write(key, key_bytes_);
-      context_.run(key_bytes_, emitter_, call);
-    });
-    advance_time(time, flow);  // for timers that were set in the past
+    if (const std::optional<Timestamp> time = advance_before_record(key_bytes_, flow)) {
+      core_.run(flow, [&] { context_.run(key_bytes_, emitter_, call); });
+      advance_time(*time, flow);  // for timers that were set in the past
+    }
   }
 
   void on_timer(ByteView bytes, Timestamp time) override {

@@ -53,4 +53,14 @@ constexpr bool is_lossless() {
   }
 }
 
+// Whether the serde has a list of members that is not known to be complete.
+template <class T>
+constexpr bool may_omit_members() {
+  if constexpr (requires { Serde<T>::keeps_values(); }) {
+    return !Serde<T>::keeps_values();
+  } else {
+    return false;
+  }
+}
+
 }  // namespace weir::internal

@@ -2,6 +2,7 @@
 
 #include <weir/operators/internal/erased.h>
 #include <weir/operators/internal/flow.h>
+#include <weir/operators/internal/operator_traits.h>
 #include <weir/operators/store_handles.h>
 #include <weir/runtime/result.h>
 #include <weir/state/internal/packed_row.h>
@@ -165,13 +166,8 @@ struct RepartitionFactories {
   RecordLayout layout = {};
   FactoryPtr handover = {};        // replaces both ends within one task; null if nothing can
   bool has_optional_field = true;  // a null key or value may be dropped
-};
-
-// Whether the results of a node depend on the order of its input.
-enum class OrderUse : std::uint8_t {
-  kIfStateful,
-  kNone,       // it has a store, but a commutative function
-  kProcessor,  // always, and it may change timestamps
+  bool merges_records = false;     // the sink pre-aggregates
+  bool may_omit_members = false;   // the value's serde is not known to write them all
 };
 
 // Collects the logical plan while the user's code calls the DSL: names as Kafka Streams generates
@@ -188,7 +184,8 @@ class PlanBuilder {
   // A topic that is read already: the same node again.
   NodeId add_source(SourceDeclaration source);
   // `prefix`: "KSTREAM-MAP-" and so on.
-  NodeId add_processor(std::string_view prefix, std::vector<NodeId> parents, FactoryPtr factory);
+  NodeId add_processor(Operator op, std::string_view prefix, std::vector<NodeId> parents,
+                       FactoryPtr factory);
   NodeId add_sink(std::string_view topic, NodeId parent, FactoryPtr factory, TopicTypes types = {});
   // Topics chosen by record; `chooser` is what describe() calls it.
   NodeId add_dynamic_sink(std::string chooser, NodeId parent, FactoryPtr factory, TopicTypes types);
@@ -251,8 +248,12 @@ class PlanBuilder {
                                const RepartitionFactories& repartition, FactoryPtr factory);
 
   bool is_versioned(NodeId table) const;
-  // A versioned store depends on the order in any case.
-  void set_order_use(NodeId node, OrderUse use);
+  // The node's function is commutative. A versioned store depends on the order in any case.
+  void ignore_order(NodeId node);
+  // Table::every_update().
+  void forward_every_update(NodeId table);
+  // Lets a repartition topic be put behind the stream, if that cuts a branch (with_ordered_stages).
+  void offer_crossing(NodeId stream, const RepartitionFactories& factories);
 
   void add_upgrade(StateUpgrade upgrade);
 
@@ -273,7 +274,7 @@ class PlanBuilder {
   Plan& plan() { return *plan_; }
   bool requires_names() const { return require_names_; }
   std::string next_name(std::string_view prefix);
-  NodeId add_node(std::vector<NodeId> parents, std::string name, FactoryPtr factory);
+  NodeId add_node(Operator op, std::vector<NodeId> parents, std::string name, FactoryPtr factory);
   NodeId add_internal_source(std::string name, const std::string& topic, FactoryPtr factory);
   NodeId add_internal_sink(std::string name, const std::string& topic, NodeId parent,
                            const RepartitionFactories& factories);
@@ -288,7 +289,9 @@ class PlanBuilder {
   // False: they would need a store, which is kNever.
   bool request_old_values(NodeId node, Materialize materialize);
   void declare_repartition(const std::string& topic, bool generated, std::int32_t partitions,
-                           const RecordLayout& layout);
+                           const RepartitionFactories& ends);
+  // The same for the messages that the parts of one operator send each other.
+  void declare_message_topic(const std::string& topic, const RecordLayout& layout);
   // Takes three numbers, as Kafka Streams does.
   NodeId add_repartition_nodes(std::string_view name, bool generated, std::int32_t partitions,
                                NodeId parent, const RepartitionFactories& factories);

@@ -313,7 +313,8 @@ RepartitionFactories combining_ends(const PreAggregation& how, const Fold& fold)
             return make_factory<Combiner>(std::move(topic), slices, fold);
           },
           .source = make_factory<Source>(std::string(how.store), fold),
-          .layout = {layout_of<K>(), partial_layout(layout_of<V>(), layout_of<A>(), how.meaning)}};
+          .layout = {layout_of<K>(), partial_layout(layout_of<V>(), layout_of<A>(), how.meaning)},
+          .merges_records = true};
 }
 
 // The partial aggregates of a group, as the input of the aggregation that merges them.

@@ -111,7 +111,12 @@ class ProcessorCore {
   bool has_timers() const { return timers_ != nullptr; }
   // As in Node, for the event-time timers. Requires: no function of the processor is running.
   void advance_time(Timestamp time, const Flow& flow);
-  // The same before a record. Returns false if the timers need several commits; the record must then
+  // The time to which a record with this timestamp advances them. Requires: has_timers().
+  Timestamp admit(Timestamp timestamp);
+  // Fires the event-time timers of one key up to `time`, ahead of those of other keys.
+  // Requires: the store has indexed_timer_schema().
+  void fire_timers_of(std::size_t index, ByteView key, Timestamp time, const Flow& flow);
+  // As advance_time(), before a record. Returns false if the timers need several commits; the record must then
   // have no effect, because it comes again.
   [[nodiscard]] bool advance_before_record(Timestamp time, const Flow& flow);
   Timestamp closing_time();

@@ -30,6 +30,7 @@ struct SuppressedChange {
   NullableBytes old_value;
 };
 
+class NodeClock;
 class SuppressBuffer;
 
 class SuppressNodeBase : public Node {
@@ -59,6 +60,7 @@ class SuppressNodeBase : public Node {
 
   const SuppressOptions& options_;  // owned by the plan
   bool sends_old_values_;
+  NodeClock& clock_;
   Timestamp& released_through_;  // every update with a buffer time up to this one was forwarded
   std::unique_ptr<SuppressBuffer> buffer_;
 };

@@ -71,8 +71,6 @@ class WindowLogic : public Node, public RawReceiver {
  public:
   // Returns false if the record was too late for all its windows.
   virtual bool process(ByteView key, Flow& flow) = 0;
-  // From now on, only advance_time() closes windows.
-  virtual void ignore_record_times() {}
 };
 
 struct WindowInput {
@@ -100,13 +98,6 @@ class WindowNodeBase : public Node, public WindowTypes {
   }
   void on_commit() override { logic_->on_commit(); }
   OperatorClock clock() override { return logic_->clock(); }
-  // The task advances the node's time with its stamps. At the end of the input, final results are
-  // ahead of their stamps, and must not close a window before the other tasks do.
-  void follow_stamps() {
-    if (reads_final_results_) {
-      logic_->ignore_record_times();
-    }
-  }
   RawReceiver* raw_receiver() const { return raw_; }
 
  protected:
@@ -124,7 +115,6 @@ class WindowNodeBase : public Node, public WindowTypes {
   std::unique_ptr<RowStates> row_states_;
   RawReceiver* raw_ = nullptr;
   bool has_final_results_ = false;
-  bool reads_final_results_ = false;
 };
 
 template <class Key, class A>
@@ -278,6 +268,7 @@ class WindowFactoryBase : public NodeFactory {
  public:
   explicit WindowFactoryBase(WindowOptions options) : options_(std::move(options)) {}
   const WindowOptions& options() const { return options_; }
+  const WindowOptions* windows() const final { return &options_; }
   std::int64_t result_delay_ms() const override;
 
  private:

@@ -47,7 +47,6 @@ bool has_aligned_windows(const WindowOptions& options);
 // Reports a mistake unless they are the same for all keys. `what` names the operator.
 void require_aligned_windows(PlanBuilder& plan, const WindowOptions& options,
                              std::string_view store, std::string_view what);
-bool uses_processing_time(const NodeFactory* factory);
 std::string describe_windows(const WindowOptions& options);
 // The aggregation whose final results reach `node` at once, with ResultTime::kWindowEnd in event
 // time. Null if there is none.

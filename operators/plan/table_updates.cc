@@ -1,0 +1,74 @@
+#include "operators/plan/table_updates.h"
+
+#include "operators/plan/graph.h"
+
+#include <weir/operators/internal/window_node.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+bool emits_final_rows(const PlanNode& node) {
+  return node.op == Operator::kFinalSuppress ||
+         (node.windows != nullptr && node.windows->emit == Emit::kOnClose);
+}
+
+// The nodes whose records each cause one of this node.
+std::vector<NodeId> causes_of(const Plan& plan, NodeId id) {
+  return emits_final_rows(plan.nodes[id]) ? std::vector<NodeId>()
+                                          : upstream(plan, id, kAcrossTasks, emits_final_rows);
+}
+
+bool reads_partial_aggregates(const Plan& plan, const PlanNode& node) {
+  return std::ranges::any_of(plan.repartition_topics, [&](const RepartitionTopic& topic) {
+    return topic.ends.merges_records && node.topics == std::vector{topic.name};
+  });
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(misc-no-recursion): parents form no cycle.
+bool has_final_rows(const Plan& plan, NodeId table) {
+  const PlanNode& node = plan.nodes[table];
+  return emits_final_rows(node) ||
+         (node.op != Operator::kTable && !node.traits.takes_events && !node.parents.empty() &&
+          std::ranges::all_of(node.parents, [&](NodeId id) { return has_final_rows(plan, id); }));
+}
+
+bool may_merge_updates(const Plan& plan, NodeId id) {
+  return std::ranges::any_of(causes_of(plan, id), [&](NodeId cause) {
+    const PlanNode& node = plan.nodes[cause];
+    return reads_partial_aggregates(plan, node) ||
+           (node.traits.caches_updates && !node.stores.empty() && !node.table.bypasses_cache &&
+            !node.table.is_versioned && !has_final_rows(plan, cause));
+  });
+}
+
+bool bypass_caches_before(Plan& plan, NodeId id) {
+  for (const NodeId cause : causes_of(plan, id)) {
+    plan.nodes[cause].table.bypasses_cache = true;
+  }
+  return !may_merge_updates(plan, id);
+}
+
+// A lookup reads a store, which is ahead of its own cache. So does the expiry of rows.
+void bypass_caches_before_timed_readers(Plan& plan) {
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    const PlanNode& node = plan.nodes[id];
+    const auto is_timed_reader = [&](const PlanNode& other) {
+      const std::vector<std::string>& read =
+          other.op == Operator::kExpiry ? other.stores : other.read_stores;
+      return (other.op == Operator::kExpiry || other.op == Operator::kTableLookup) &&
+             std::ranges::find_first_of(read, node.stores) != read.end();
+    };
+    if (node.op == Operator::kRateLimit ||
+        (node.op != Operator::kExpiry && std::ranges::any_of(plan.nodes, is_timed_reader))) {
+      for (const NodeId parent : node.parents) {
+        bypass_caches_before(plan, parent);
+      }
+    }
+  }
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,23 @@
+#pragma once
+
+#include "operators/plan/plan.h"
+
+// Which updates of a table reach the operators behind it.
+
+namespace weir::internal {
+
+// Whether each row of the table is written once.
+bool has_final_rows(const Plan& plan, NodeId table);
+
+// Whether a record cache or pre_aggregate() at or before the node can merge its records, and delay
+// them until a commit.
+bool may_merge_updates(const Plan& plan, NodeId id);
+
+// Has the node and the tables before it forward every update. Returns false if a pre-aggregation
+// merges them all the same.
+bool bypass_caches_before(Plan& plan, NodeId id);
+
+// Does that wherever a late update would change the results of an operator that takes a table.
+void bypass_caches_before_timed_readers(Plan& plan);
+
+}  // namespace weir::internal
