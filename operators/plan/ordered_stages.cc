@@ -125,21 +125,28 @@ void sort_inputs_of_lanes(Plan& plan) {
   plan.sub_topologies = cut_into_sub_topologies(plan);
 }
 
-// A store expires its rows by the latest one, which can be that far ahead of its operator's time.
+// A store expires its rows by the latest one, which can be ahead of its operator's time by the lag.
+// Kafka Streams' retention of a stream join omits the millisecond in which its window ends.
 void extend_retention(Plan& plan) {
   const std::vector<NodeTiming> timings = plan_timing(plan);
   std::map<std::string, std::int64_t> lags;
+  std::map<std::string, std::int64_t> extra;
   for (NodeId id = 0; id < plan.nodes.size(); ++id) {
     const PlanNode& node = plan.nodes[id];
-    for (const auto* stores : {&node.stores, &node.read_stores}) {
-      for (const std::string& store : *stores) {
-        lags[store] =
-            std::max(lags[store], node.op == Operator::kProcessor ? 0 : timings[id].lag_ms);
+    const std::int64_t lag_ms = node.op == Operator::kProcessor ? 0 : timings[id].lag_ms;
+    for (const std::string& store : node.read_stores) {
+      lags[store] = std::max(lags[store], lag_ms);
+    }
+    for (const std::string& store : node.stores) {
+      lags[store] = std::max(lags[store], lag_ms);
+      if (node.op == Operator::kJoinStep) {
+        extra[store] = 1;
       }
     }
   }
   for (PlanStore& store : plan.stores) {
-    store.schema.retention_ms = add_or_max(store.schema.retention_ms, lags[store.name]);
+    store.schema.retention_ms =
+        add_or_max(store.schema.retention_ms, add_or_max(lags[store.name], extra[store.name]));
   }
 }
 

@@ -65,7 +65,8 @@ struct TableFields {
   std::optional<PlanStore> deferred_store;
   // Its changes come from a versioned store and may be out of order.
   bool is_versioned = false;
-  bool bypasses_cache = false;      // it forwards every update
+  bool bypasses_cache = false;      // of its store
+  bool merges_no_updates = false;   // not even pre_aggregate() does
   bool changes_are_events = false;  // the program has declared that
 };
 

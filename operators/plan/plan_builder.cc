@@ -459,11 +459,7 @@ NodeId PlanBuilder::add_change_stream(std::string_view prefix, NodeId table, Fac
 }
 
 void PlanBuilder::forward_every_update(NodeId table) {
-  if (!bypass_caches_before(*plan_, table)) {
-    mistake(fmt::format(
-        "every_update() of {}: pre_aggregate() merges the updates before it; remove one of the two",
-        operator_text(plan_->nodes[table])));
-  }
+  bypass_caches_before(*plan_, table);
 }
 
 void PlanBuilder::mark_changes_as_events(NodeId node) {

@@ -39,17 +39,24 @@ bool has_final_rows(const Plan& plan, NodeId table) {
 bool may_merge_updates(const Plan& plan, NodeId id) {
   return std::ranges::any_of(causes_of(plan, id), [&](NodeId cause) {
     const PlanNode& node = plan.nodes[cause];
-    return reads_partial_aggregates(plan, node) ||
+    return (reads_partial_aggregates(plan, node) && !node.table.merges_no_updates) ||
            (node.traits.caches_updates && !node.stores.empty() && !node.table.bypasses_cache &&
             !node.table.is_versioned && !has_final_rows(plan, cause));
   });
 }
 
-bool bypass_caches_before(Plan& plan, NodeId id) {
+void bypass_caches_before(Plan& plan, NodeId id) {
   for (const NodeId cause : causes_of(plan, id)) {
-    plan.nodes[cause].table.bypasses_cache = true;
+    PlanNode& node = plan.nodes[cause];
+    if (emits_final_rows(node)) {
+      continue;
+    }
+    node.table.bypasses_cache = node.table.merges_no_updates = true;
+    // Even a count has other updates in another order.
+    if (node.op == Operator::kAggregate || node.op == Operator::kTableAggregate) {
+      node.traits.order = OrderUse::kAlways;
+    }
   }
-  return !may_merge_updates(plan, id);
 }
 
 // A lookup reads a store, which is ahead of its own cache. So does the expiry of rows.

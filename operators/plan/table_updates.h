@@ -13,9 +13,8 @@ bool has_final_rows(const Plan& plan, NodeId table);
 // them until a commit.
 bool may_merge_updates(const Plan& plan, NodeId id);
 
-// Has the node and the tables before it forward every update. Returns false if a pre-aggregation
-// merges them all the same.
-bool bypass_caches_before(Plan& plan, NodeId id);
+// Has the node and the tables before it forward every update, in event-time order.
+void bypass_caches_before(Plan& plan, NodeId id);
 
 // Does that wherever a late update would change the results of an operator that takes a table.
 void bypass_caches_before_timed_readers(Plan& plan);

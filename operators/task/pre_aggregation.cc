@@ -31,6 +31,10 @@ CombinerCore::CombinerCore(const NodeSite& site, SinkBuffer& sink, TimeSlices sl
 
 CombinerCore::~CombinerCore() = default;
 
+void CombinerCore::connect(const NodeSlot& slot) {
+  records_max_ = slot.plan->nodes[slot.id].table.merges_no_updates ? 1 : kRecordsMax;
+}
+
 // No record before this one has a timestamp above its stamp. If its windows are open at that time,
 // it is on time at any earlier place too. Otherwise it keeps its place, and the reader decides.
 std::size_t CombinerCore::find(ByteView key, const Flow& flow) {
@@ -52,7 +56,7 @@ void CombinerCore::added(ByteView key, std::size_t number, FoldSpace space, cons
   Partial& partial = partials_[number];
   partial.timestamp = std::max(partial.timestamp, flow.record.timestamp);
   partial.is_full = space == FoldSpace::kPartialFull;
-  if (++records_ >= kRecordsMax || keys_.size() >= kKeysMax || keys_.key_bytes() >= kKeyBytesMax ||
+  if (++records_ >= records_max_ || keys_.size() >= kKeysMax || keys_.key_bytes() >= kKeyBytesMax ||
       space == FoldSpace::kAllFull ||
       !share_.allows((keys_.size() * kPartialBytes) + keys_.key_bytes())) {
     flush_buffered(flow.record.stream_time, true);

@@ -53,8 +53,8 @@ Disturbances Disturbances::draw(const Scenario& scenario) {
     // Without cuts, only a reader that knew the earlier count can keep a key's records together.
     const bool needs_cuts = scenario.mode == Mode::kReplay || drawn.has_sessions;
     drawn.growth = needs_cuts || rng.chance(2, 3) ? Growth::kOrdered : Growth::kByOtherTools;
-    // Throttled and unspecified results depend on which keys share a task.
-    drawn.splits = rng.chance(1, 2) && scenario.is_specified() && !has_op(scenario, Op::kThrottle);
+    // Unspecified results depend on which keys share a task.
+    drawn.splits = rng.chance(1, 2) && scenario.is_specified();
   }
   return drawn;
 }

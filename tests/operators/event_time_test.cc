@@ -256,8 +256,11 @@ TEST(EventTime, DistinctAgreesWithModel) {
   EXPECT_LT(world.last(world.changelog("seen")).size(), 250);  // of 675 identities
 }
 
+// The world writes its partitions in no common order of time, and rows expire by the time of all.
 TEST(EventTime, TableTtlAgreesWithModel) {
-  ModelWorld world(model_seed(12), three_partitions());
+  ModelWorld::Shape shape = three_partitions();
+  shape.partitions = 1;
+  ModelWorld world(model_seed(12), shape);
   world.make_topic("out", 1);
   StreamBuilder builder;
   builder.from(kEvents).group_by_key().count(kCounts).expire_after(Ms(700)).emit_on_change().to(

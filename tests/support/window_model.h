@@ -334,7 +334,11 @@ class Suppression {
     }
     held_[window] = next;
     order_[{next.since, window.key, window.end, window.start}] = window;
-    now_ = std::max(now_, next.update.time);
+    return advance(next.update.time);
+  }
+
+  std::vector<Held> advance(Time time) {
+    now_ = std::max(now_, time);
     std::vector<Held> released;
     while (!order_.empty() && (std::get<0>(order_.begin()->first) <= now_ - options_.delay ||
                                (options_.emits_early && is_full()))) {

@@ -187,23 +187,17 @@ Events in_time_order(Events events, const Step& step) {
   return step.multiplier == kOrderSensitive ? folded(events, std::nullopt) : events;
 }
 
+// Requires: the events are in the order of their timestamps.
 Events throttled(const Events& updates, const Step& step) {
   std::map<std::string, std::pair<Timestamp, Event>> held;  // since when, and the latest update
-  OperatorTimes times(step);
   Events results;
   for (const Event& update : updates) {
-    held.try_emplace(update.key, update.time, update).first->second.second = update;
-    const Timestamp now = times.advance(update);
-    const PartitionId partition = partition_for_key(update.key, step.partitions);
-    for (auto entry = held.begin(); entry != held.end();) {
-      if (partition_for_key(entry->first, step.partitions) == partition &&
-          entry->second.first + step.size <= now) {
-        results.push_back(entry->second.second);
-        entry = held.erase(entry);
-      } else {
-        ++entry;
-      }
+    auto& [since, latest] = held.try_emplace(update.key, update.time, update).first->second;
+    if (since + step.size <= update.time) {
+      results.push_back(latest);
+      since = update.time;
     }
+    latest = update;
   }
   for (const auto& [key, entry] : held) {
     results.push_back(entry.second);

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <initializer_list>
+#include <utility>
 
 namespace weir::test::event_time {
 namespace {
@@ -141,8 +142,7 @@ class Generator {
         return is_ordered_ && lag_ == 0;
       case Op::kThrottle:
         scenario_.has_cache = false;
-        lag_ += step.size;
-        return is_ordered_ && is_last;
+        return std::exchange(lag_, lag_ + step.size) == 0 && is_ordered_ && is_last;
       case Op::kDistinct:
         return is_ordered_;
       case Op::kTableJoin:

@@ -282,14 +282,17 @@ TEST(PrecisionWarnings, NameEachOperatorThatComparesMilliseconds) {
   EXPECT_EQ(warnings_of(topology, {quote(1, 1000), trade(7, 5000)}, "millisecond"), 0U);
 }
 
-TEST(PrecisionWarnings, ReportAMergeThatReversesTheRecordsOfAKey) {
+TEST_P(ExactTimes, DecideWhichRowOfATableARecordSees) {
   StreamBuilder builder;
   builder.from(kEvents, time_of)
-      .left_join("j", builder.table_from(kOtherEvents, "book", time_of), both_ids);
-  const Topology topology = std::move(builder).build();
-  EXPECT_EQ(warnings_of(topology, {trade(7, 500), quote(2, 900)}, "after a later one"), 1U);
-  EXPECT_EQ(warnings_of(topology, {trade(7, 0), quote(2, 900)}, "after a later one"), 1U);
-  EXPECT_EQ(warnings_of(topology, {quote(1, 100), trade(7, 500)}, "millisecond"), 0U);
+      .left_join("j", builder.table_from(kOtherEvents, "book", time_of), both_ids)
+      .to("out");
+  PipelineWorld world(GetParam(), 1);
+  ASSERT_TRUE(
+      succeeds(world.run(std::move(builder).build(), {trade(6, 0), quote(1, 100), trade(7, 500),
+                                                      quote(2, 900), trade(8, 900)})));
+  EXPECT_THAT(world.output(), ElementsAre("x=6:-1", "x=7:1", "x=8:2"));
+  EXPECT_EQ(world.times_logged("millisecond"), 0U);
 }
 
 TEST(PrecisionWarnings, CoverJoinsWithAggregates) {
@@ -306,7 +309,6 @@ TEST(PrecisionWarnings, CoverJoinsWithAggregates) {
   trades.group_by_key().join_asof("j", bars, hours(1), count_of);
   PipelineWorld world;
   ASSERT_TRUE(succeeds(world.run(std::move(builder).build(), {trade(7, 500), quote(2, 900)})));
-  EXPECT_EQ(world.times_logged("after a later one"), 1U);
   EXPECT_EQ(world.times_logged("'j-waiting' compares event"), 1U);
 }
 

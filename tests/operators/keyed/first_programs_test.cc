@@ -323,7 +323,8 @@ TEST(FirstProgramWarnings, AggregationsOfATablesUpdates) {
   ASSERT_TRUE(succeeds(world.run(std::move(builder).build())));
   EXPECT_THAT(world.app->snapshot().warnings,
               ::testing::UnorderedElementsAre(HasSubstr("'ranked' takes each update"),
-                                              HasSubstr("'counted' takes each update")));
+                                              HasSubstr("'counted' takes each update"),
+                                              HasSubstr("'declared' receives only some updates")));
 }
 
 TEST(FirstProgramWarnings, StreamJoinOfUpdatesOrWithAnEmitInterval) {

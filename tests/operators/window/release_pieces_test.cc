@@ -155,9 +155,14 @@ const Scenario kScenarios[] = {
     {"MergedWithItsInput",
      [](StreamBuilder& b) {
        const Texts in = b.from(kIn);
-       return copied(closed(in, tens())).merge(in);
+       return closed(in, tens()).merge(in);
      },
      Pauses::kOnlyAtTheEnd},
+    {"CopiedAndMergedWithItsInput",
+     [](StreamBuilder& b) {
+       const Texts in = b.from(kIn);
+       return copied(closed(in, tens())).merge(in);
+     }},
     {"BeforeAnOrderedTopic",
      [](StreamBuilder& b) {
        return stream_of(under_one_key(tumbling(b)).group_by_key().reduce({"all"}, joined));

@@ -160,45 +160,38 @@ struct Expected {
     results[key].emplace_back(update.value, update.time);
   }
 
-  void add_all(const std::vector<Update>& updates) {
-    if (!scenario.suppresses()) {
-      std::ranges::for_each(updates, [this](const Update& update) { add(update); });
-      return;
-    }
+  // In an application, a time limit follows all input, also the records that cause no update.
+  void add_partition(const std::vector<ModelRecord>& records) {
     using window_model::Suppression;
+    window_model::Aggregation model(rules_of(scenario));
     Suppression buffer(
         scenario.output == Output::kSuppressed
             ? Suppression::Options{.is_final = true,
                                    .delay = kGrace + (scenario.kind == Kind::kSession ? kSize : 0)}
             : Suppression::Options{.delay = kLimit, .records_max = 30, .emits_early = true});
-    for (const Update& update : updates) {
-      for (const auto& held : buffer.process({update})) {
-        add(held.update);
-      }
-    }
-    for (const auto& held :
-         buffer.process({Update{{INT64_MAX, 0, "end of input"}, {}, INT64_MAX}})) {
-      add(held.update);
-    }
-  }
-
-  void add_partition(const std::vector<ModelRecord>& records) {
-    window_model::Aggregation model(rules_of(scenario));
-    std::vector<Update> updates;
+    const auto release = [this](const std::vector<Suppression::Held>& released) {
+      std::ranges::for_each(released, [this](const auto& held) { add(held.update); });
+    };
+    const auto take = [&](const Update& update) {
+      scenario.suppresses() ? release(buffer.process({update})) : add(update);
+    };
     for (const ModelRecord& record : records) {
+      if (scenario.output == Output::kRateLimited) {
+        release(buffer.advance(record.timestamp));
+      }
       const window_model::Effects effects =
           model.process({record.key, record.value, record.timestamp});
-      updates.insert(updates.end(), effects.results.begin(), effects.results.end());
+      std::ranges::for_each(effects.results, take);
       if (effects.is_late && scenario.has_late_topic()) {
         late.insert(record);
       }
     }
     for (const auto& [window, update] : model.open()) {
       if (update.value.has_value()) {
-        updates.push_back(update);
+        take(update);
       }
     }
-    add_all(updates);
+    release(buffer.advance(INT64_MAX));
   }
 };
 
@@ -279,9 +272,13 @@ class WindowModel : public ::testing::TestWithParam<Scenario> {
     ASSERT_GT(expected_.results.size(), 50U);
   }
 
-  ModelWorld world_{
-      test::model_seed(17),
-      {.partitions = kPartitions, .stores = {}, .internal = {}, .outputs = {}, .keys = 25}};
+  // The partitions are written in no common order of time, which a time limit would show.
+  ModelWorld world_{test::model_seed(17),
+                    {.partitions = GetParam().output == Output::kRateLimited ? 1 : kPartitions,
+                     .stores = {},
+                     .internal = {},
+                     .outputs = {},
+                     .keys = 25}};
   Expected expected_{GetParam()};
   History results_;
   std::vector<ModelRecord> late_;

@@ -82,7 +82,7 @@ class Table {
 
   /// Makes this table, and those that it is derived from, forward every update. Otherwise the
   /// record cache forwards only the last update of a key before each commit, which a filter or a
-  /// function behind `to_stream()` would notice. It cannot follow `pre_aggregate()`.
+  /// function behind `to_stream()` would notice. It also turns `pre_aggregate()` off.
   Table every_update() const {
     handle_.plan->forward_every_update(handle_.node);
     return *this;

@@ -75,6 +75,8 @@ class CombinerCore : public Node {
 
   void flush_buffered(Timestamp stream_time, bool early) override;
   std::uint64_t written(std::uint64_t /*accepted*/) const override { return written_; }
+  // Writes each record at once if a table behind the node forwards every update.
+  void connect(const NodeSlot& slot);
 
  protected:
   // The number of the record's partial aggregate, or their count if it needs a new one.
@@ -98,6 +100,7 @@ class CombinerCore : public Node {
   BufferShare share_{SIZE_MAX};
   Timestamp time_ = kNoTimestamp;  // the highest that was received
   std::size_t records_ = 0;
+  std::size_t records_max_ = kRecordsMax;
   std::uint64_t written_ = 0;
 };
 
@@ -185,6 +188,7 @@ class CombinerFactory final : public NodeFactory {
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     auto node = make_node<CombinerNode<K, V, A, Fold>>(NodeSite{wiring.task(), slot.name},
                                                        wiring.sink(topic_), slices_, fold_);
+    node->connect(slot);
     attach<K, V>(slot, wiring, *node);
     return node;
   }
