@@ -114,8 +114,9 @@ std::vector<std::string> timing_causes_of(const Plan& plan, const OrderPlan& ord
   for (const auto& [topic, reason] : order.unordered) {
     causes.push_back(fmt::format("topic {} is read in order of arrival", topic));
   }
-  for (const auto& [id, reason] : order.inexact) {
-    causes.push_back(fmt::format("operator {} is not exact: {}", plan.nodes[id].name, reason));
+  for (const auto& [id, inexact] : order.inexact) {
+    causes.push_back(
+        fmt::format("operator {} is not exact: {}", plan.nodes[id].name, inexact.reason));
   }
   if (options.idle_advance_ms > 0) {
     causes.emplace_back("weir.idle.advance.ms advances event time only in a live run");

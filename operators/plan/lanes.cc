@@ -119,14 +119,15 @@ void PlanBuilder::shorten_lanes() {
       continue;
     }
     const NodeId sink = lanes.children.front();
-    const NodeId source = successors(*plan_, sink, kAcrossTasks).front();
+    const std::vector<NodeId> readers = successors(*plan_, sink, kAcrossTasks);
+    const NodeId source = readers.front();
     const std::vector<NodeId> behind = plan_->nodes[source].children;
     const auto is_topic = [this](NodeId child) {
       const PlanNode& node = plan_->nodes[child];
       return node.kind == NodeKind::kSink && !node.is_internal && !node.topics.empty();
     };
     // Requests for timers are the second output, so there must be a first.
-    if (behind.size() > 1 || !std::ranges::all_of(behind, is_topic) ||
+    if (readers.size() > 1 || behind.size() > 1 || !std::ranges::all_of(behind, is_topic) ||
         (behind.empty() && lanes.lanes->has_timers)) {
       continue;
     }

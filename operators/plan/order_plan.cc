@@ -2,6 +2,9 @@
 
 #include "operators/plan/graph.h"
 #include "operators/plan/release_plan.h"
+#include "operators/plan/table_updates.h"
+
+#include <weir/operators/internal/column_list.h>
 
 #include <algorithm>
 #include <utility>
@@ -11,6 +14,20 @@ namespace {
 
 bool uses_event_order(const PlanNode& node) {
   return node.traits.takes_events || node.withholds_results() || node.traits.changes_times;
+}
+
+// Joins, rankings and the aggregations of tables end the same in any order, and so does an
+// aggregation that is known or declared to be commutative.
+bool shows_order_of_ties(const Plan& plan, const PlanNode& node) {
+  if (node.op != Operator::kAggregate && node.op != Operator::kWindow) {
+    return node.depends_on_order() &&
+           (node.traits.inspects_records || node.op == Operator::kTable ||
+            node.op == Operator::kLimitedAggregate || node.op == Operator::kSource);
+  }
+  const PlanStore& store = plan.store(node.stores.front());
+  return !node.factory->only_counts() && !store.has_paired_keys &&
+         (store.columns == nullptr || store.columns->compares_times) &&
+         !reads_partial_aggregates(plan, plan.nodes[node.parents.front()]);
 }
 
 class OrderPlanner {
@@ -33,6 +50,7 @@ class OrderPlanner {
     connect_parts();
     find_reread_topics();
     plan_releases(plan_, order_);
+    find_tie_users();
     for (std::size_t i = 0; i < order_.parts.size(); ++i) {
       OrderPlan::Part& part = order_.parts[i];
       add_upstream(i, part.upstream);
@@ -68,13 +86,17 @@ class OrderPlanner {
                                                    : std::vector<NodeId>();
   }
 
-  // Whether what sub-topology `from` writes reaches `to`.
+  // Whether what sub-topology `from` writes reaches `to`. Lanes ask for their timers ahead of time,
+  // so nothing waits for those requests.
   bool feeds(std::size_t from, std::size_t to) const {
     std::vector<std::size_t> found{from};
     for (std::size_t i = 0; i < found.size(); ++i) {
-      for (const NodeId id : plan_.sub_topologies[found[i]].nodes) {
+      const SubTopology& writer = plan_.sub_topologies[found[i]];
+      for (const NodeId id : writer.nodes) {
         for (const NodeId source : readers_of(id)) {
-          if (std::ranges::count(found, order_.part_of[source]) == 0) {
+          const bool is_request =
+              writer.lanes.has_value() && carries_messages(plan_.nodes[id].topics.front());
+          if (!is_request && std::ranges::count(found, order_.part_of[source]) == 0) {
             found.push_back(order_.part_of[source]);
           }
         }
@@ -117,7 +139,7 @@ class OrderPlanner {
     return order_.parts[reader].stamps || has_node(reader, &PlanNode::depends_on_order);
   }
 
-  // Those of a foreign-key join converge in any order, and lanes ask for timers ahead of time.
+  // Their order does not matter: those of a foreign-key join converge in any.
   bool carries_messages(const std::string& topic) const {
     return std::ranges::find(plan_.repartition_topics, topic, &RepartitionTopic::name)
                ->ends.source == nullptr;
@@ -168,6 +190,28 @@ class OrderPlanner {
                               [&](NodeId source) { return wants_order(source); })) {
         order_.unordered.emplace(node.topics.front(),
                                  "the application writes it with to() instead of repartition()");
+      }
+    }
+  }
+
+  // Only one task reads an input record. Lanes order the records of one stamp by their sessions.
+  void find_tie_users() {
+    const auto multiplies = [](const PlanNode& node) {
+      return node.withholds_results() || node.traits.inspects_records ||
+             node.traits.depends_on_task;
+    };
+    for (const std::string& topic : order_.topics) {
+      const NodeId sink = topic_ends(plan_, topic, NodeKind::kSink).front();
+      const std::size_t writer = order_.part_of[sink];
+      if (plan_.sub_topologies[writer].lanes.has_value() ||
+          (!order_.parts[writer].holds && !order_.parts[writer].releases) ||
+          !any_node(plan_, upstream(plan_, sink, kAcrossTasks), multiplies)) {
+        continue;
+      }
+      for (const NodeId id : downstream(plan_, readers_of(sink).front(), kWithinTask)) {
+        if (shows_order_of_ties(plan_, plan_.nodes[id])) {
+          order_.tie_users.emplace(topic, id);
+        }
       }
     }
   }

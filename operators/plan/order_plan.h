@@ -55,6 +55,10 @@ struct OrderPlan {
 
     bool is_ordered() const { return holds || stamps || releases; }
   };
+  struct Inexact {
+    std::string reason;  // and the remedy
+    bool needs_several_tasks = false;
+  };
 
   std::set<std::string> topics;
   // Of all source topics: decides between records of equal time. Joined tables come first.
@@ -64,8 +68,11 @@ struct OrderPlan {
   std::vector<std::size_t> part_of;  // by NodeId
   // Topics that the application writes and that should be ordered but cannot, with the reason.
   std::map<std::string, std::string> unordered;
-  // Operators whose results depend on the number of their tasks, with the reason and the remedy.
-  std::map<NodeId, std::string> inexact;
+  // Operators that may not have the results of one thread.
+  std::map<NodeId, Inexact> inexact;
+  // By ordered topic to which several tasks can write records with one stamp: an operator of its
+  // reader whose results can show their order.
+  std::map<std::string, NodeId> tie_users;
 
   // Whether any task needs a TaskOrder.
   bool is_needed() const { return std::ranges::any_of(parts, &Part::is_ordered); }

@@ -57,9 +57,11 @@ std::vector<std::string> plan_warnings(const Plan& plan, const OrderPlan& order,
       if (!node.warning.empty()) {
         warnings.push_back(fmt::format("operator '{}': {}", node.name, node.warning));
       }
-      if (order.inexact.contains(id) && task_counts[part] > 1) {
+      if (const auto inexact = order.inexact.find(id);
+          inexact != order.inexact.end() &&
+          (task_counts[part] > 1 || !inexact->second.needs_several_tasks)) {
         warnings.push_back(fmt::format("the results of {} can differ between runs: {}",
-                                       operator_text(node), order.inexact.at(id)));
+                                       operator_text(node), inexact->second.reason));
       }
       if (std::string missed =
               node.op == Operator::kToStream ? missed_updates_warning(plan, id) : "";

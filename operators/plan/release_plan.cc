@@ -5,6 +5,7 @@
 #include "operators/plan/time_plan.h"
 
 #include <weir/operators/internal/window_plan.h>
+#include <weir/operators/lanes.h>
 
 #include <algorithm>
 
@@ -35,11 +36,7 @@ class ReleasePlanner {
   void run() {
     for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
       const PlanNode& node = plan_.nodes[id];
-      if (node.op == Operator::kLimitedAggregate) {
-        order_.inexact[id] =
-            "max_keys() limits each partition; for one limit, call repartition({.partitions = 1}) "
-            "with a name before it";
-      }
+      report_inherent_order(id);
       if ((!has_own_time(node) && node.traits.time == TimeUse::kNone) ||
           is_behind(id, &PlanNode::uses_processing_time)) {
         continue;
@@ -79,6 +76,24 @@ class ReleasePlanner {
     });
   }
 
+  void report_inherent_order(NodeId id) {
+    const PlanNode& node = plan_.nodes[id];
+    if (node.op == Operator::kLimitedAggregate) {
+      order_.inexact[id] = {.reason =
+                                "max_keys() limits each partition; for one limit, call "
+                                "repartition({.partitions = 1}) with a name before it",
+                            .needs_several_tasks = true};
+    }
+    if (node.op == Operator::kLanes && node.lanes->has_timers &&
+        sends_to(id, [](const PlanNode& later) {
+          return later.depends_on_order() && later.op != Operator::kLaneClock;
+        })) {
+      order_.inexact[id].reason =
+          "the timers of different keys fire in no fixed order, so a later window or join can "
+          "find their results late; set the timers in a keyed function before the lanes instead";
+    }
+  }
+
   // Rows expire by the time of their task, whatever withholds their updates within it.
   // A window whose results have no order to keep may spend its grace period on the lag.
   void set_lags(NodeId id) {
@@ -105,8 +120,21 @@ class ReleasePlanner {
     } else if (may_follow_stamps(id)) {
       follow(id, ReleaseRole::kFollowsStamps);
     } else if (sends_to(id, &PlanNode::depends_on_order)) {
-      order_.inexact[id] = obstacle(id);
+      keep_own_time(id);
     } else if (leads_to(id, kLookupsWithinTask, &PlanNode::depends_on_order)) {
+      follow(id, ReleaseRole::kFollowsTask);
+    }
+  }
+
+  // The time of a single task that reads all inputs is the time of one thread.
+  void keep_own_time(NodeId id) {
+    order_.inexact[id].reason = obstacle(id);
+    if (order_.inexact[id].reason.empty()) {
+      order_.inexact[id] = {
+          .reason =
+              "each partition releases them at its own next record, so they reach the next "
+              "operator in no fixed order; call repartition() before it",
+          .needs_several_tasks = true};
       follow(id, ReleaseRole::kFollowsTask);
     }
   }
@@ -142,10 +170,6 @@ class ReleasePlanner {
   // Why the stamps may be ahead of the input of the node or of the windows that close with it, and
   // the remedy. Empty if only a function could put them there.
   std::string obstacle(NodeId id) const {
-    if (!part_of(id).holds) {
-      return "each partition releases them at its own next record, so they reach the next operator "
-             "in no fixed order; call repartition() before it";
-    }
     const auto sorts = [](const PlanNode& node) { return node.traits.time == TimeUse::kSorts; };
     for (const NodeId timed : upstream(plan_, id, kWithinTask)) {
       const PlanNode& node = plan_.nodes[timed];

@@ -20,13 +20,13 @@ std::vector<NodeId> causes_of(const Plan& plan, NodeId id) {
                                           : upstream(plan, id, kAcrossTasks, emits_final_rows);
 }
 
+}  // namespace
+
 bool reads_partial_aggregates(const Plan& plan, const PlanNode& node) {
   return std::ranges::any_of(plan.repartition_topics, [&](const RepartitionTopic& topic) {
     return topic.ends.merges_records && node.topics == std::vector{topic.name};
   });
 }
-
-}  // namespace
 
 // NOLINTNEXTLINE(misc-no-recursion): parents form no cycle.
 bool has_final_rows(const Plan& plan, NodeId table) {

@@ -6,6 +6,9 @@
 
 namespace weir::internal {
 
+// Whether the node is an end of a topic that pre_aggregate() writes.
+bool reads_partial_aggregates(const Plan& plan, const PlanNode& node);
+
 // Whether each row of the table is written once.
 bool has_final_rows(const Plan& plan, NodeId table);
 

@@ -1,6 +1,7 @@
 #include "operators/task/task.h"
 
 #include "operators/plan/record_path.h"
+#include "operators/task/task_builder.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/internal/keyed_sink.h>
@@ -28,66 +29,6 @@ std::string_view topic_for_serdes(const Plan& plan, std::string_view topic) {
 }
 
 }  // namespace
-
-// Makes the nodes of one sub-topology, parents first.
-class Task::Builder final : public Wiring, public TaskWiring {
- public:
-  explicit Builder(Task& task) : task_(task), emitters_(task.parts_.plan->nodes.size()) {}
-
-  TaskContext& task() override { return task_.context_; }
-  EmitterBase& emitter(NodeId id) override {
-    WEIR_ASSERT(emitters_[id] != nullptr);
-    return *emitters_[id];
-  }
-  void set_emitter(NodeId id, EmitterBase& emitter) override { emitters_[id] = &emitter; }
-  SinkBuffer& sink(std::string_view topic) override {
-    const auto& renamed = task_.parts_.plan->renamed_topics;
-    const auto other = renamed.find(topic);
-    return *task_.sinks_.find(other == renamed.end() ? topic : other->second)->second;
-  }
-  DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
-  ProcessorHost& processor_host() override { return task_; }
-  StoreBounds& store_bounds() override { return task_.store_bounds_; }
-  ReleasePauses& release_pauses() override { return task_.release_pauses_; }
-  NodeClock& node_clock() override { return *clock; }
-  Timestamp& operator_time(std::string_view name) override { return task_.times_.declare(name); }
-  void add_timer(StreamTimer& timer) override { task_.timers_.push_back(&timer); }
-  Node* node(NodeId id) override {
-    const auto found = std::ranges::find(task_.steps_, id, &Step::id);
-    return found == task_.steps_.end() ? nullptr : found->node.get();
-  }
-  StoreCache& store(std::string_view name) override {
-    const auto found = std::ranges::find_if(
-        task_.caches_, [&](const auto& cache) { return cache->store().options().name == name; });
-    WEIR_ASSERT(found != task_.caches_.end());
-    return **found;
-  }
-  StoreTypes store_types(std::string_view name) const override {
-    const PlanStore& store = task_.parts_.plan->store(name);
-    return {store.key, store.value};
-  }
-  void set_source(NodeId id, SourceEntry& entry) override {
-    for (const std::string& topic : task_.parts_.plan->nodes[id].topics) {
-      const Plan& plan = *task_.parts_.plan;
-      task_.sources_.push_back({topic_on_log(plan, task_.parts_.application_id, topic), &entry,
-                                plan.is_repartition_topic(topic), &plan.nodes[id], id, &topic});
-    }
-  }
-
-  // Call after node `id` was made.
-  void count(NodeId id, const Node* made) {
-    const PlanNode& planned = task_.parts_.plan->nodes[id];
-    const bool has_topic = planned.kind == NodeKind::kSink && !planned.topics.empty();
-    task_.counters_.add(id, made, emitters_[id],
-                        has_topic ? task_.sinks_.at(planned.topics.front()).get() : nullptr);
-  }
-
-  std::unique_ptr<NodeClock> clock;  // of the node that is being made
-
- private:
-  Task& task_;
-  std::vector<EmitterBase*> emitters_;
-};
 
 void Task::fail_with_current_exception() {
   std::string what;
@@ -267,9 +208,7 @@ void Task::make_nodes() {
                         .stores = node.stores,
                         .sends_old_values = node.table.sends_old_values,
                         .plan = &plan};
-    builder.clock = order_ == nullptr ? std::make_unique<NodeClock>()
-                                      : std::make_unique<NodeClock>(node, parts_.order->nodes[id],
-                                                                    order_->stamper(), times_);
+    std::unique_ptr<NodeClock> clock = builder.make_clock(id);
     const auto chosen = parts_.factories.find(id);
     std::unique_ptr<Node> made =
         (chosen == parts_.factories.end() ? node.factory : chosen->second)->make(slot, builder);
@@ -278,7 +217,7 @@ void Task::make_nodes() {
       continue;
     }
     steps_.push_back(
-        {id, std::move(builder.clock), std::move(made), {}, timings[id], idle_timings[id].lag_ms});
+        {id, std::move(clock), std::move(made), {}, timings[id], idle_timings[id].lag_ms});
     if (release_schedule_ != nullptr) {
       release_schedule_->add(steps_.size() - 1, *steps_.back().node, *steps_.back().clock);
     }
@@ -371,8 +310,13 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   }
   if (order_ != nullptr) {
     const std::string& topic = *source->planned_topic;
-    order_->add_input({source->topic, source_of(parts_.order->ranks.at(topic), id().partition),
-                       parts_.order->topics.contains(topic)});
+    TaskOrder::InputOptions options{source->topic,
+                                    source_of(parts_.order->ranks.at(topic), id().partition),
+                                    parts_.order->topics.contains(topic)};
+    if (parts_.order->tie_users.contains(topic) && parts_.warnings != nullptr) {
+      options.ties.emplace(*parts_.plan, parts_.order->tie_users.at(topic), *parts_.warnings);
+    }
+    order_->add_input(options);
   }
   return index;
 }

@@ -284,6 +284,9 @@ void TaskOrder::take_ordered(const PartitionGroup::Run& run, bool are_untimed) {
       late_.add({LateKind::kUnordered, input.options.topic, last_.time - place.stamp.time});
     }
   }
+  if (input.options.ties.has_value()) {
+    input.options.ties->observe(run.records, places_);
+  }
   Timestamp time = kNoTimestamp;
   for (const RecordView& record : run.records) {
     time = std::max(time, record.timestamp);

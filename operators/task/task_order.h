@@ -4,6 +4,7 @@
 #include "operators/task/ordered_input.h"
 #include "operators/task/partition_group.h"
 #include "operators/task/stamper.h"
+#include "operators/task/tie_watch.h"
 
 #include <weir/operators/internal/late_records.h>
 #include <weir/operators/task_time.h>
@@ -39,6 +40,7 @@ class TaskOrder {
     std::string_view topic;  // for warnings; outlives this object
     std::uint64_t source = 0;
     bool is_ordered = false;
+    std::optional<TieWatch> ties = {};
   };
 
   // Borrows `fifos`, which has an entry for every input, and `late`.

@@ -155,7 +155,7 @@ const Scenario kScenarios[] = {
     {"MergedWithItsInput",
      [](StreamBuilder& b) {
        const Texts in = b.from(kIn);
-       return closed(in, tens()).merge(in);
+       return closed(in, tens()).select_key(key_of).merge(in);
      },
      Pauses::kOnlyAtTheEnd},
     {"CopiedAndMergedWithItsInput",

@@ -162,8 +162,9 @@ class GroupedStream : public NamedAggregations<GroupedStream<K, V>, internal::Pl
     return CogroupedStream<Key, Input>(std::tuple(Input{as_input(), std::move(function)}));
   }
 
-  /// Keeps only the `keys` most recently updated keys of each partition, like Kafka's
-  /// `Stores.lruMap`. An evicted key starts again without a value, and no deletion is forwarded.
+  /// Keeps only the `keys` most recently updated keys, like Kafka's `Stores.lruMap`. A new
+  /// repartition topic before it gets one partition; with several, the limit applies to each.
+  /// An evicted key starts again without a value, and no deletion is forwarded.
   /// The record cache is bypassed. It must be followed directly by `count()`, `reduce()` or
   /// `aggregate()`.
   [[nodiscard]] GroupedStream max_keys(std::size_t keys) const {

@@ -88,7 +88,7 @@ class Table {
     return *this;
   }
 
-  /// Deletes a row from this table's store when stream time is `ttl` past the row's timestamp.
+  /// Deletes a row from this table's store when the input's time is `ttl` past the row's timestamp.
   Table<K, std::optional<Value>> expire_after(std::chrono::milliseconds ttl) const {
     internal::add_table_ttl(handle_, ttl);
     return Table<K, std::optional<Value>>(handle_);

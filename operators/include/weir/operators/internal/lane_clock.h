@@ -24,6 +24,7 @@ class LaneClock : public Node {
   bool init() override;
   void advance_time(Timestamp time, Flow& flow) override { core_.advance_time(time, flow); }
   Timestamp closing_time() override { return core_.closing_time(); }
+  Timestamp next_release_time() override { return core_.next_release_time(); }
 
  private:
   class Requests final : public Receiver<std::string, std::string> {
