@@ -1,0 +1,84 @@
+#include "tests/event_time/graphs/checks.h"
+
+#include "tests/event_time/graphs/reduction.h"
+#include "tests/support/captured_log.h"
+#include "tests/support/size_of_run.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <numeric>
+
+namespace weir::test::graphs {
+namespace {
+
+const char* given_range() {
+  return std::getenv("WEIR_TEST_SEEDS");  // NOLINT(concurrency-mt-unsafe): nothing sets it
+}
+
+bool is_one_seed() {
+  return testing::given_seed().has_value() && !testing::is_full_run() && given_range() == nullptr;
+}
+
+}  // namespace
+
+std::vector<std::uint64_t> selected_seeds(std::uint64_t usual, std::uint64_t full) {
+  std::uint64_t first = testing::seed_of_run();
+  std::uint64_t count = is_one_seed() ? 1 : testing::rounds(usual, full);
+  if (const char* range = given_range(); range != nullptr) {
+    char* rest = nullptr;
+    first = std::strtoull(range, &rest, 10);
+    count = *rest == '-' ? std::max<std::uint64_t>(std::strtoull(rest + 1, nullptr, 10), first) + 1 - first : 1;
+  }
+  std::vector<std::uint64_t> seeds(count);
+  std::iota(seeds.begin(), seeds.end(), first);
+  return seeds;
+}
+
+Checker::Verdict Checker::judge(const Graph& graph, const Run& run) const {
+  const testing::CapturedLog log;
+  const Result<std::string> outcome = check_(graph, run);
+  Verdict verdict{.failure = outcome.ok() ? *outcome : outcome.error().to_string(),
+                  .is_error = !outcome.ok(),
+                  .log = log.text()};
+  const bool has_warned = verdict.log.find("can differ between runs") != std::string::npos ||
+                          verdict.log.find("order of arrival") != std::string::npos;
+  if (has_warned && !verdict.is_error && !verdict.failure.empty()) {
+    verdict.failure.clear();
+    verdict.is_excused = true;
+  }
+  return verdict;
+}
+
+void Checker::expect_to_pass(const Graph& graph, const Run& run) {
+  if (given_range() != nullptr) {  // in case the process aborts
+    fmt::print(stderr, "seed {}: {}\n", graph.seed, run.describe());
+  }
+  const Verdict verdict = judge(graph, run);
+  ++runs_;
+  excused_ += verdict.is_excused ? 1 : 0;
+  if (verdict.failure.empty()) {
+    return;
+  }
+  std::string text = fmt::format("WEIR_TEST_SEED={}: {}\n{}{}", graph.seed, run.describe(),
+                                 graph.describe(), verdict.failure);
+  if (is_one_seed()) {
+    Verdict last = verdict;
+    const Graph small = reduce_graph(graph, [&](const Graph& candidate) {
+      const Verdict next = judge(candidate, run);
+      const bool fails_alike = !next.failure.empty() && next.is_error == verdict.is_error;
+      last = fails_alike ? next : last;
+      return fails_alike;
+    });
+    text += fmt::format("\nreduced:\n{}{}\nlog:\n{}", small.describe(), last.failure, last.log);
+  }
+  ADD_FAILURE() << text;
+}
+
+void Checker::expect_few_excuses() const {
+  fmt::print("{} of {} runs differed after a warning\n", excused_, runs_);
+  EXPECT_LE(excused_, 3 + (runs_ / 10));
+}
+
+}  // namespace weir::test::graphs

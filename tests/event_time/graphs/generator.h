@@ -1,0 +1,15 @@
+#pragma once
+
+#include "tests/event_time/graphs/graph.h"
+
+#include <cstdint>
+
+namespace weir::test::graphs {
+
+// Any this many consecutive seeds contain every form of every operator.
+std::uint64_t seeds_for_all_forms();
+
+// A graph of 3 to 10 operators on 1 to 3 topics.
+Graph generate_graph(std::uint64_t seed);
+
+}  // namespace weir::test::graphs

@@ -1,0 +1,168 @@
+#include "tests/event_time/graphs/reference_steps.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace weir::test::graphs {
+namespace {
+
+const Row* pointer_to(const MaybeRow& row) {
+  return row.has_value() ? &*row : nullptr;
+}
+
+bool keeps_unmatched(const Node& node, bool is_second) {
+  return node.join == Join::kOuter || (node.join == Join::kLeft && !is_second);
+}
+
+MaybeRow joined_rows(const Node& node, const Row* left, const Row* right) {
+  const bool exists = (left != nullptr && (right != nullptr || keeps_unmatched(node, false))) ||
+                      (right != nullptr && keeps_unmatched(node, true));
+  return exists ? paired(left, right, node.salt) : MaybeRow();
+}
+
+bool are_within_bounds(const Node& node, const Event& left, const Event& right) {
+  return node.op == Op::kJoinForever ||
+         (right.time >= left.time - node.size && right.time <= left.time + node.advance);
+}
+
+// The pairs that one record completes have no defined order.
+Event pair_of_events(const Node& node, const Event& later, const Event& earlier, std::size_t number) {
+  Event result = later;
+  result.value = later.is_second ? paired(&*earlier.value, &*later.value, node.salt)
+                                 : paired(&*later.value, &*earlier.value, node.salt);
+  result.time = std::max(later.time, earlier.time);
+  result.micros = later.micros == 0 && earlier.micros == 0 ? 0 : Event::kUnknownMicros;
+  result.path = extend_path(later.path, std::to_string(number));
+  return result;
+}
+
+Event unmatched_event(const Step& step, const Event& event, std::size_t number) {
+  const Node& node = step.node;
+  const Row row = event.is_second ? paired(nullptr, &*event.value, node.salt)
+                                  : paired(&*event.value, nullptr, node.salt);
+  const Millis reach = event.is_second ? node.size : node.advance;
+  Event result = step.released(event.key, row, event.time + reach + node.grace + 1);
+  result.time = event.time;
+  result.micros = event.micros == 0 ? 0 : Event::kUnknownMicros;
+  result.path = extend_path(result.path, std::to_string(number));
+  return result;
+}
+
+std::pair<Millis, int> exact_time_of(const Event& event) {
+  return {event.time, event.micros};
+}
+
+// `events`: those of one key. Sets `is_certain` to false if another one could be the partner.
+const Event* partner_as_of(const Event& left, const Events& events, bool& is_certain) {
+  const Event* partner = nullptr;
+  for (const Event& right : events) {
+    if (right.is_second && exact_time_of(right) <= exact_time_of(left) &&
+        (partner == nullptr || exact_time_of(right) >= exact_time_of(*partner))) {
+      partner = &right;
+    }
+  }
+  for (const Event& other : events) {
+    const bool is_rival = partner != nullptr && other.is_second && are_tied(other, *partner) &&
+                          exact_time_of(other) == exact_time_of(*partner);
+    is_certain = is_certain && !is_rival && other.micros != Event::kUnknownMicros;
+  }
+  return partner;
+}
+
+}  // namespace
+
+Output join_streams(const Step& step) {
+  Output output;
+  for (const auto& [key, events] : by_key(step.events)) {
+    std::vector<bool> is_matched(events.size());
+    for (std::size_t later = 0; later < events.size(); ++later) {
+      for (std::size_t earlier = 0; earlier < later; ++earlier) {
+        const Event& left = events[events[later].is_second ? earlier : later];
+        const Event& right = events[events[later].is_second ? later : earlier];
+        if (left.is_second != right.is_second && are_within_bounds(step.node, left, right)) {
+          is_matched[later] = is_matched[earlier] = true;
+          output.events.push_back(
+              pair_of_events(step.node, events[later], events[earlier], output.events.size()));
+        }
+      }
+    }
+    for (std::size_t index = 0; index < events.size(); ++index) {
+      if (!is_matched[index] && keeps_unmatched(step.node, events[index].is_second)) {
+        output.events.push_back(unmatched_event(step, events[index], index));
+      }
+    }
+  }
+  return output;
+}
+
+Output join_as_of(const Step& step) {
+  Output output;
+  bool is_certain = true;
+  for (const auto& [key, events] : by_key(step.events)) {
+    Events sorted = events;
+    std::ranges::stable_sort(sorted, {}, exact_time_of);
+    std::erase_if(sorted, [](const Event& event) { return event.is_second; });
+    for (const Event& left : sorted) {
+      const Event* right = partner_as_of(left, events, is_certain);
+      const MaybeRow row =
+          joined_rows(step.node, &*left.value, right != nullptr ? &*right->value : nullptr);
+      if (row.has_value()) {
+        Event result = step.released(key, *row, left.time + step.node.grace + 1);
+        result.time = left.time;
+        result.micros = left.micros;
+        result.path = extend_path(left.path, std::to_string(result.path));
+        output.events.push_back(std::move(result));
+      }
+    }
+  }
+  output.certainty = is_certain ? output.certainty : Certainty::kNothing;
+  return output;
+}
+
+Output look_up_rows(const Step& step) {
+  std::map<std::string, MaybeRow> table;
+  std::map<std::string, Event> previous;
+  Output output;
+  for (const Event& event : step.events) {
+    const Event before = std::exchange(previous[event.key], event);
+    if (before.moment == event.moment && before.is_second != event.is_second) {
+      output.certainty = Certainty::kNothing;
+    }
+    if (event.is_second) {
+      table[event.key] = event.value;
+    } else if (MaybeRow row = joined_rows(step.node, &*event.value, pointer_to(table[event.key]))) {
+      output.events.emplace_back(event).value = std::move(row);
+    }
+  }
+  return output;
+}
+
+Output join_tables(const Step& step) {
+  std::map<std::string, std::array<MaybeRow, 2>> rows;
+  Output output{.events = {}, .certainty = Certainty::kRows};
+  for (const Event& event : step.events) {
+    std::array<MaybeRow, 2>& sides = rows[event.key];
+    sides.at(event.is_second ? 1 : 0) = event.value;
+    output.events.emplace_back(event).value =
+        joined_rows(step.node, pointer_to(sides[0]), pointer_to(sides[1]));
+  }
+  return output;
+}
+
+Output join_on_foreign_key(const Step& step) {
+  std::array<Events, 2> sides;
+  for (const Event& event : step.events) {
+    sides.at(event.is_second ? 1 : 0).push_back(event);
+  }
+  std::map<std::string, Event> others = final_rows(sides[1]);
+  Output output{.events = {}, .certainty = Certainty::kFinalRows};
+  for (const auto& [key, event] : final_rows(sides[0])) {
+    const MaybeRow& other = others[key_by(step.node.by, key, *event.value)].value;
+    output.events.emplace_back(event).value =
+        joined_rows(step.node, &*event.value, pointer_to(other));
+  }
+  return output;
+}
+
+}  // namespace weir::test::graphs

@@ -1,0 +1,167 @@
+#include "tests/event_time/graphs/reference_steps.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace weir::test::graphs {
+namespace {
+
+Row with_global_row(const Node& node, const Row& row, bool& is_matched) {
+  const std::vector<Row> rows = global_rows();
+  const auto found = std::ranges::find(rows, row.shop, &Row::shop);
+  is_matched = found != rows.end();
+  return paired(&row, is_matched ? &*found : nullptr, node.salt);
+}
+
+std::vector<Row> rows_after(const Node& node, const Row& row) {
+  const auto only_if = [](bool is_kept, const Row& kept) {
+    return std::vector<Row>(is_kept ? 1 : 0, kept);
+  };
+  switch (node.op) {
+    case Op::kFilter:
+    case Op::kFilterNot:
+      return only_if(passes(row, node.salt) == (node.op == Op::kFilter), row);
+    case Op::kBranch:
+      return only_if(branch_of(row) == node.salt % kBranches, row);
+    case Op::kMapValues:
+    case Op::kMap:
+    case Op::kProcessValues:
+      return {mapped(row, node.salt)};
+    case Op::kFlatMapValues:
+    case Op::kFlatMap:
+      return expanded(row, node.salt);
+    case Op::kGlobalJoin: {
+      bool is_matched = false;
+      const Row result = with_global_row(node, row, is_matched);
+      return only_if(is_matched || node.join == Join::kLeft, result);
+    }
+    default:
+      return {row};
+  }
+}
+
+// The state and the timers of one key.
+class KeyedFunction {
+ public:
+  KeyedFunction(const Step& step, std::string key, Events& results)
+      : step_(step), key_(std::move(key)), results_(results) {}
+
+  void receive(Event event) {
+    const Node& node = step_.node;
+    while (!timers_.empty() && step_.moment_at(*timers_.begin() + node.grace) < event.moment) {
+      fire(nullptr);
+    }
+    while (!timers_.empty() && *timers_.begin() <= event.time - node.grace) {
+      fire(&event);
+    }
+    state_ = mix(state_, event.value->n + (event.is_second ? 0 : node.salt));
+    if (node.size > 0) {
+      if (node.is_variant) {
+        timers_.clear();
+      }
+      timers_.insert(event.time + node.size);
+    }
+    event.value = row_of(state_);
+    event.micros = node.op == Op::kLanes ? 0 : event.micros;
+    results_.push_back(std::move(event));
+  }
+
+  void finish() {
+    while (!timers_.empty()) {
+      fire(nullptr);
+    }
+  }
+
+ private:
+  void fire(const Event* cause) {
+    const Millis time = timers_.extract(timers_.begin()).value();
+    Event result = step_.released(key_, row_of(mix(std::exchange(state_, 0), time)),
+                                  time + step_.node.grace);
+    result.time = time;
+    if (cause != nullptr) {
+      result.moment = cause->moment;
+      result.path = cause->path;
+    }
+    results_.push_back(std::move(result));
+  }
+
+  const Step& step_;
+  std::string key_;
+  Events& results_;
+  Number state_ = 0;
+  std::set<Millis> timers_;
+};
+
+}  // namespace
+
+Output transform_records(const Step& step) {
+  const bool sets_key = step.node.op >= Op::kMap && step.node.op <= Op::kSelectKey;
+  Output output;
+  for (const Event& event : step.events) {
+    for (const Row& row : rows_after(step.node, *event.value)) {
+      Event& result = output.events.emplace_back(event);
+      result.key = sets_key ? key_by(step.node.by, event.key, row) : event.key;
+      result.value = row;
+    }
+  }
+  return output;
+}
+
+Output drop_duplicates(const Step& step) {
+  std::map<std::pair<std::string, Number>, Events> received;
+  std::map<std::pair<std::string, Number>, Millis> forwarded;
+  Output output;
+  for (const Event& event : step.events) {
+    const std::pair id(event.key, step.node.is_variant ? id_of(*event.value) : 0);
+    received[id].push_back(event);
+    if (forwarded[id] <= event.time - step.node.size) {
+      forwarded[id] = event.time;
+      output.events.push_back(event);
+    }
+  }
+  if (std::ranges::any_of(received, [](const auto& id) { return has_tie(id.second); })) {
+    output.certainty = Certainty::kNothing;
+  }
+  return output;
+}
+
+Output call_keyed_function(const Step& step) {
+  std::map<std::string, KeyedFunction> keys;
+  Output output;
+  for (const Event& event : step.events) {
+    keys.try_emplace(event.key, step, event.key, output.events).first->second.receive(event);
+  }
+  for (auto& [key, function] : keys) {
+    function.finish();
+  }
+  output.certainty = has_tie_within_key(step.events) ? Certainty::kNothing : output.certainty;
+  return output;
+}
+
+Output order_by_time(const Step& step) {
+  const auto exact_time = [](const Event& event) { return std::pair(event.time, event.micros); };
+  Output output;
+  for (auto& [key, events] : by_key(step.events)) {
+    std::ranges::stable_sort(events, {}, exact_time);
+    Number state = 0;
+    for (const Event& event : events) {
+      const auto is_rival = [&](const Event& other) {
+        return exact_time(other) == exact_time(event) && are_tied(event, other);
+      };
+      if (event.micros == Event::kUnknownMicros || std::ranges::any_of(events, is_rival)) {
+        output.certainty = Certainty::kNothing;
+      }
+      state = mix(state, event.value->n + step.node.salt);
+      const Millis rounded_up = event.time + (event.micros > 0 ? 1 : 0);
+      Event result = step.released(key, row_of(state), rounded_up + step.node.grace);
+      result.moment = std::max(result.moment, event.moment);
+      result.time = event.time;
+      result.micros = event.micros;
+      output.events.push_back(std::move(result));
+    }
+  }
+  return output;
+}
+
+}  // namespace weir::test::graphs

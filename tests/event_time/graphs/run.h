@@ -1,0 +1,33 @@
+#pragma once
+
+#include "tests/event_time/graphs/results.h"
+
+#include <weir/main/replay.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+// The ways to run a graph.
+namespace weir::test::graphs {
+
+enum class Mode { kFiles, kStoredInput, kLiveInput, kReplay };
+
+struct Run {
+  Mode mode = Mode::kFiles;
+  Style style = {};
+  std::int32_t partitions = 1;  // a run on files chooses them itself
+  int threads = 1;              // of an instance
+  int instances = 1;
+  bool has_crashes = false;
+  std::uint64_t seed = 0;  // of the settings and the disturbances
+
+  std::string describe() const;
+};
+
+// A run on files, a service and a replay.
+std::vector<Run> draw_runs(std::uint64_t seed);
+Result<Results> run_graph(const Graph& graph, const Run& run);
+Result<Results> replay_graph(const Graph& graph, const Run& run, ReplayOptions range);
+
+}  // namespace weir::test::graphs
