@@ -56,8 +56,8 @@ TEST(GraphGenerator, CallsEveryPublicOperatorInTheDefaultSeeds) {
   std::set<std::string> called;
   for (std::uint64_t seed = 1; seed <= seeds_for_all_forms(); ++seed) {
     const Graph graph = generate_graph(seed);
-    for (const graphs::Run& run : draw_runs(seed)) {
-      called.merge(build_program(graph, run.style).operators);
+    for (const Mode mode : {Mode::kFiles, Mode::kService}) {
+      called.merge(build_program(graph, draw_run(seed, mode).style).operators);
     }
   }
   // The calls that the headers lack would show that the scan misses declarations.

@@ -122,6 +122,7 @@ struct Graph {
   std::uint64_t seed = 0;
   std::vector<Node> nodes;
   std::vector<Input> inputs;  // by their exact times, which all differ
+  Millis advances_to = 0;     // time reaches this even if the input ends earlier
 
   // One line for each node, and for each input if there are few.
   std::string describe() const;

@@ -5,6 +5,9 @@
 // The operators of the reference. Each assumes that its input is certain.
 namespace weir::test::graphs {
 
+// A row may or may not expire if it is due this soon after the end of the input.
+inline constexpr Millis kExpiryMargin = 16;
+
 // reference_streams.cc
 Output transform_records(const Step& step);
 Output drop_duplicates(const Step& step);

@@ -9,9 +9,6 @@
 namespace weir::test::graphs {
 namespace {
 
-// A row may or may not expire if it is due this soon after the end of the input.
-constexpr Millis kExpiryMargin = 16;
-
 // `events`: those since the row was created.
 Event updated_row(const Node& node, const Events& events) {
   Event update = events.back();

@@ -83,36 +83,31 @@ Result<Results> run_on_files(const Graph& graph, const Run& run) {
 }  // namespace
 
 std::string Run::describe() const {
-  constexpr std::array kModes{"files", "a service on stored input", "a service on live input",
-                              "a replay"};
-  return fmt::format("{}{}, {} thread(s){}{}{}{}", kModes.at(static_cast<std::size_t>(mode)),
+  constexpr std::array kModes{"files", "a service", "a replay"};
+  return fmt::format("{}{}, {} thread(s){}{}{}{}{}", kModes.at(static_cast<std::size_t>(mode)),
                      mode == Mode::kFiles ? "" : fmt::format(", {} partition(s)", partitions),
                      threads, instances > 1 ? fmt::format(", {} instances", instances) : "",
-                     has_crashes ? ", crashes" : "", style.names_operators ? ", named" : "",
+                     has_live_input ? ", live input" : "", has_crashes ? ", crashes" : "", style.names_operators ? ", named" : "",
                      style.writes_only_leaves ? ", only leaves" : "");
 }
 
-std::vector<Run> draw_runs(std::uint64_t seed) {
+Run draw_run(std::uint64_t seed, Mode mode) {
   constexpr std::array kPartitions{1, 4, 4, 16};
-  Rng rng(~seed);
-  const Mode service = rng.chance(1, 2) ? Mode::kStoredInput : Mode::kLiveInput;
-  const bool is_first_named = rng.chance(1, 2);
-  std::vector<Run> runs;
-  for (const Mode mode : {Mode::kFiles, service, Mode::kReplay}) {
-    Run run{.mode = mode,
-            .style = {.names_operators = is_first_named == (runs.size() % 2 == 0),
-                      .writes_only_leaves = rng.chance(1, 4)},
-            .partitions = kPartitions.at(rng.below(kPartitions.size())),
-            .threads = rng.chance(1, 2) ? 1 : 4,
-            .seed = rng.next()};
-    if (mode == service) {
-      run.threads = static_cast<int>(rng.between(1, 3));
-      run.instances = static_cast<int>(rng.between(1, 3));
-      run.has_crashes = rng.chance(2, 3);
-    }
-    runs.push_back(run);
+  const auto number = static_cast<std::uint64_t>(mode);
+  Rng rng(~((seed * 3) + number));
+  Run run{.mode = mode,
+          .style = {.names_operators = Rng(~seed).chance(1, 2) == (mode == Mode::kService),
+                    .writes_only_leaves = rng.chance(1, 4)},
+          .partitions = kPartitions.at(rng.below(kPartitions.size())),
+          .threads = rng.chance(1, 2) ? 1 : 4,
+          .seed = rng.next()};
+  if (mode == Mode::kService) {
+    run.threads = static_cast<int>(rng.between(1, 3));
+    run.instances = static_cast<int>(rng.between(1, 3));
+    run.has_live_input = rng.chance(1, 2);
+    run.has_crashes = rng.chance(2, 3);
   }
-  return runs;
+  return run;
 }
 
 Result<Results> replay_graph(const Graph& graph, const Run& run, ReplayOptions range) {

@@ -6,12 +6,11 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 // The ways to run a graph.
 namespace weir::test::graphs {
 
-enum class Mode { kFiles, kStoredInput, kLiveInput, kReplay };
+enum class Mode { kFiles, kService, kReplay };
 
 struct Run {
   Mode mode = Mode::kFiles;
@@ -19,14 +18,15 @@ struct Run {
   std::int32_t partitions = 1;  // a run on files chooses them itself
   int threads = 1;              // of an instance
   int instances = 1;
+  bool has_live_input = false;  // otherwise it is stored before the service starts
   bool has_crashes = false;
   std::uint64_t seed = 0;  // of the settings and the disturbances
 
   std::string describe() const;
 };
 
-// A run on files, a service and a replay.
-std::vector<Run> draw_runs(std::uint64_t seed);
+// Of the three runs of a seed, some name their operators and some do not.
+Run draw_run(std::uint64_t seed, Mode mode);
 Result<Results> run_graph(const Graph& graph, const Run& run);
 Result<Results> replay_graph(const Graph& graph, const Run& run, ReplayOptions range);
 

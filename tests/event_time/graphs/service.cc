@@ -52,7 +52,7 @@ Status Service::store_only() {
 
 Status Service::run() {
   const std::size_t total = graph_.inputs.size();
-  WEIR_TRY(run_.mode == Mode::kLiveInput ? create_topics() : store_only());
+  WEIR_TRY(run_.has_live_input ? create_topics() : store_only());
   WEIR_TRY(start_instances());
   while (stored_ < total) {
     WEIR_TRY(store_until(std::min(total, stored_ + 1 + rng_.below(1 + (total / 4)))));

@@ -115,7 +115,7 @@ std::vector<Timing> timings_of(const Graph& graph) {
     ends[connected.of(input.source)] = input.time();
   }
   for (std::size_t index = 0; index < count; ++index) {
-    timings[index].end = ends[connected.of(index)];
+    timings[index].end = std::max(ends[connected.of(index)], graph.advances_to);
     if (const std::set<Millis>& lags = task_lags[tasks.of(index)]; lags.size() == 1) {
       timings[index].expiry_lag = *lags.begin();
     }

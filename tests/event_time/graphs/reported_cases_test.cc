@@ -1,0 +1,309 @@
+#include "tests/event_time/deployment.h"
+#include "tests/event_time/graphs/program_builder.h"
+#include "tests/event_time/graphs/topics.h"
+#include "tests/support/captured_log.h"
+
+#include <weir/runtime/internal/temporary_directory.h>
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include <chrono>
+#include <fstream>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+// Small programs whose results once depended on how they were run.
+namespace weir::test::graphs::reported_cases_test {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::UnorderedElementsAre;
+using ::testing::UnorderedElementsAreArray;
+using Texts = std::vector<Text>;
+
+constexpr RowTopic kRows{"rows"};
+constexpr RowTopic kOthers{"others"};
+constexpr Topic<Text, Number> kOut{"out"};
+constexpr Instant kEight = Instant(std::chrono::milliseconds(kOrigin)) + 8h;
+
+struct Case {
+  std::function<void(StreamBuilder&)> program;
+  std::map<std::string_view, std::vector<Row>> inputs;  // by topic
+  Text Row::* key = &Row::shop;                         // of the inputs
+  bool writes_table = false;
+};
+
+Topology topology_of(const Case& example) {
+  StreamBuilder builder;
+  example.program(builder);
+  return std::move(builder).build();
+}
+
+Text json_of(const Row& row) {
+  Text json;
+  Serde<Row>::write(row, json);
+  return json;
+}
+
+Result<std::vector<FileRun::Output>> run_on_files(const Case& example, int threads) {
+  internal::TemporaryDirectory directory;
+  WEIR_TRY_ASSIGN(const Text root, directory.create("weir-cases"));
+  std::vector<FileInput> files;
+  for (const auto& [topic, rows] : example.inputs) {
+    files.emplace_back(RowTopic{topic}, join_path(root, Text(topic) + ".jsonl"), example.key);
+    std::ofstream file(files.back().path);
+    for (const Row& row : rows) {
+      file << json_of(row) << '\n';
+    }
+  }
+  AppOptions options{.application_id = "case"};
+  options.num_stream_threads = threads;
+  WEIR_TRY_ASSIGN(const FileRun run, run_files(topology_of(example), files, options));
+  EXPECT_THAT(run.dropped, ::testing::IsEmpty());
+  return run.outputs.at(Text(kOut.name));
+}
+
+Result<std::vector<FileRun::Output>> run_as_service(const Case& example, std::int32_t partitions) {
+  event_time::Deployment deployment({.is_uneven = true}, [&] { return topology_of(example); });
+  Topics topics(deployment.log());
+  WEIR_TRY(topics.create(Text(kOut.name), 1));
+  for (const auto& [topic, rows] : example.inputs) {
+    WEIR_TRY(topics.create(Text(topic), partitions));
+    for (const Row& row : rows) {
+      WEIR_TRY(topics.send(Text(topic), row.*example.key, json_of(row), event_time::kMidnight));
+    }
+  }
+  WEIR_TRY(topics.flush());
+  WEIR_TRY(deployment.start("a", {{"application.id", "case"}}));
+  WEIR_TRY(deployment.finish_input());
+  EXPECT_EQ(deployment.metric("weir_task_dropped_records_total"), 0);
+  WEIR_TRY(deployment.stop("a"));
+  WEIR_TRY(deployment.await_departures());
+  return topics.read(Text(kOut.name));
+}
+
+enum class Way { kFileWithOneThread, kFileWithFourThreads, kOnePartition, kFourPartitions };
+
+class ReportedCases : public ::testing::TestWithParam<Way> {
+ protected:
+  // Each result as "key value". A table gives its last rows.
+  static Texts results_of(const Case& example) {
+    const int count = static_cast<int>(GetParam()) % 2 == 0 ? 1 : 4;
+    auto records = GetParam() < Way::kOnePartition ? run_on_files(example, count)
+                                                   : run_as_service(example, count);
+    if (!records.ok()) {
+      return {records.error().to_string()};
+    }
+    Texts results;
+    for (const FileRun::Output& record : *records) {
+      const Text key = record.key.value_or("null") + " ";
+      if (example.writes_table) {
+        std::erase_if(results, [&key](const Text& result) { return result.starts_with(key); });
+      }
+      if (record.value.has_value()) {
+        results.push_back(key + std::to_string(Serde<Number>::read(*record.value).value()));
+      }
+    }
+    return results;
+  }
+
+  Text logged() const { return log_.text(); }
+
+ private:
+  testing::CapturedLog log_;
+};
+
+void alert_on_large_rows_and_hours(const Rows& rows) {
+  const auto large = rows.filter([](const Row& row) { return row.n > 100; }).map([](const Row& row) {
+    return std::pair(row.user, row.n);
+  });
+  const auto busy = rows.group_by(&Row::shop)
+                        .windowed_by(TimeWindows::tumbling(1h, kNoGrace))
+                        .emit(Emit::kOnClose)
+                        .count("n")
+                        .to_stream()
+                        .map([](const Windowed<Text>& hour, Number count) {
+                          return std::pair(fmt::format("{}@{}", hour.key, hour.start % kDay / kHour), count);
+                        });
+  large.merge(busy).to(kOut);
+}
+
+std::vector<Row> hourly_visits() {
+  return {{"a", "x", 1, kEight},
+          {"b", "x", 1, kEight + 1h},
+          {"c", "x", 1, kEight + 2h},
+          {"d", "x", 1, kEight + 3h},
+          {"e", "x", 1, kEight + 4h}};
+}
+
+TEST_P(ReportedCases, BranchesThatRejoinAfterARepartitionKeepTheirOrder) {
+  const auto program = [](StreamBuilder& builder) {
+    alert_on_large_rows_and_hours(
+        builder.from(kRows, &Row::at).select_key(&Row::user).distinct("seen", 1min));
+  };
+  EXPECT_THAT(results_of({program, {{kRows.name, hourly_visits()}}}),
+              UnorderedElementsAre("x@8 1", "x@9 1", "x@10 1", "x@11 1", "x@12 1"));
+}
+
+TEST_P(ReportedCases, BranchesOfASourceThatRejoinKeepTheirOrder) {
+  const auto program = [](StreamBuilder& builder) {
+    alert_on_large_rows_and_hours(builder.from(kRows, &Row::at));
+  };
+  EXPECT_THAT(results_of({program, {{kRows.name, hourly_visits()}}, &Row::user}),
+              UnorderedElementsAre("x@8 1", "x@9 1", "x@10 1", "x@11 1", "x@12 1"));
+}
+
+TEST_P(ReportedCases, RowsExpireInQuietPartitions) {
+  const auto program = [](StreamBuilder& builder) {
+    builder.from(kRows, &Row::at)
+        .select_key(&Row::user)
+        .to_table("t")
+        .expire_after(30min)
+        .group_by([](const Row& row) { return std::pair(row.shop, row.n); })
+        .count("present")
+        .filter([](Number count) { return count > 0; })
+        .to(kOut);
+  };
+  const std::vector<Row> rows{{"a", "x", 1, kEight},
+                              {"b", "x", 1, kEight + 1min},
+                              {"c", "x", 1, kEight + 2min},
+                              {"d", "y", 1, kEight + 3min},
+                              {"e", "x", 1, kEight + 4h}};
+  EXPECT_THAT(results_of({program, {{kRows.name, rows}}, &Row::shop, true}),
+              UnorderedElementsAre("x 1"));
+}
+
+// Each rating is forwarded with the number of the session's previous one.
+TEST_P(ReportedCases, LanesGetASessionInOrderAfterAChangeOfTheKey) {
+  constexpr Number kRatings = 600;
+  constexpr Number kRaters = 5;
+  const auto program = [](StreamBuilder& builder) {
+    builder.from(kRows, &Row::at)
+        .select_key(&Row::user)
+        .in_lanes(Lanes<Text, Number, Number>{"sessions"},
+                  [](const Record<Text, Row>& rating, LaneContext<Text, Number, Number>& lane) {
+                    lane.forward({std::to_string(rating.value.n), lane.state().value_or(-1)});
+                    lane.state() = rating.value.n;
+                    return Outcome::ok();
+                  })
+        .to(kOut);
+  };
+  std::vector<Row> ratings;
+  Texts expected;
+  for (Number n = 0; n < kRatings; ++n) {
+    ratings.push_back({fmt::format("user{}", n % kRaters), fmt::format("film{}", mix(n, 1) % 23), n,
+                       kEight + (n * 1s)});
+    expected.push_back(fmt::format("{} {}", n, n < kRaters ? -1 : n - kRaters));
+  }
+  Texts results = results_of({program, {{kRows.name, ratings}}});
+  std::ranges::sort(results);
+  std::ranges::sort(expected);
+  EXPECT_THAT(results, ::testing::ContainerEq(expected));
+}
+
+TEST_P(ReportedCases, ConnectOrdersItsInputsWithinAMillisecond) {
+  const auto program = [](StreamBuilder& builder) {
+    builder.from(kOthers, &Row::at)
+        .group_by(&Row::shop)
+        .connect(builder.from(kRows, &Row::at).group_by(&Row::shop))
+        .process(
+            Keyed<Text, Number, Number>{"quotes"},
+            [](const Record<Text, Row>& quote, auto& symbol) { symbol.state() = quote.value.n; },
+            [](const Record<Text, Row>& trade, auto& symbol) {
+              symbol.forward({trade.key, symbol.state().value_or(0)});
+            })
+        .to(kOut);
+  };
+  const std::vector<Row> quotes{{"a", "x", 1, kEight + 100us}, {"a", "x", 2, kEight + 900us}};
+  const std::vector<Row> trades{{"b", "x", 0, kEight + 500us}};
+  EXPECT_THAT(results_of({program, {{kOthers.name, quotes}, {kRows.name, trades}}}),
+              UnorderedElementsAre("x 1"));
+}
+
+enum class Updates { kCached, kEvery };
+
+Case alert_on_third_row(Updates updates) {
+  const auto program = [updates](StreamBuilder& builder) {
+    const auto counts = builder.from(kRows, &Row::at)
+                            .group_by(&Row::shop)
+                            .windowed_by(TimeWindows::tumbling(1min, kNoGrace))
+                            .count("n");
+    (updates == Updates::kEvery ? every_update(counts) : counts)
+        .to_stream()
+        .filter([](Number count) { return count == 3; })
+        .select_key([](const Windowed<Text>& minute, Number /*count*/) { return minute.key; })
+        .to(kOut);
+  };
+  return {program,
+          {{kRows.name,
+            {{"a", "x", 1, kEight},
+             {"b", "x", 1, kEight + 1s},
+             {"c", "x", 1, kEight + 2s},
+             {"d", "x", 1, kEight + 3s}}}}};
+}
+
+TEST_P(ReportedCases, AFilterSeesEveryUpdateOfACount) {
+  EXPECT_THAT(results_of(alert_on_third_row(Updates::kEvery)), UnorderedElementsAre("x 3"));
+  EXPECT_THAT(logged(), Not(HasSubstr("every_update()")));
+}
+
+TEST_P(ReportedCases, AFilterOfACachedCountGetsAWarning) {
+  results_of(alert_on_third_row(Updates::kCached));
+  EXPECT_THAT(logged(), HasSubstr("every_update()"));
+}
+
+// Twenty keys take turns, so each is evicted before it returns.
+TEST_P(ReportedCases, MaxKeysLimitsAllKeysTogether) {
+  constexpr Number kKeys = 20;
+  const auto program = [](StreamBuilder& builder) {
+    builder.from(kRows, &Row::at)
+        .group_by(&Row::user)
+        .max_keys(12)
+        .aggregate(
+            "sums", [] { return Number{0}; }, [](const Row& row, Number sum) { return sum + row.n; })
+        .to(kOut);
+  };
+  std::vector<Row> rows;
+  for (Number n = 0; n < 400; ++n) {
+    rows.push_back({fmt::format("k{}", n % kKeys), shop_name(n), 1, kEight + (n * 1s)});
+  }
+  Texts expected;
+  for (Number n = 0; n < kKeys; ++n) {
+    expected.push_back(fmt::format("k{} 1", n));
+  }
+  EXPECT_THAT(results_of({program, {{kRows.name, rows}}, &Row::shop, true}),
+              UnorderedElementsAreArray(expected));
+}
+
+// Seven keys fall silent, and one continues for 16 minutes.
+TEST_P(ReportedCases, CountsOfSilentKeysHaveExpiredAtTheEnd) {
+  const auto program = [](StreamBuilder& builder) {
+    builder.from(kRows, &Row::at).group_by(&Row::user).count("n").expire_after(1min).to(kOut);
+  };
+  std::vector<Row> rows;
+  for (Number n = 1; n <= 7; ++n) {
+    rows.push_back({fmt::format("k{}", n), shop_name(n), 1, kEight + (n * 1s)});
+  }
+  for (Number n = 1; n <= 32; ++n) {
+    rows.push_back({"k0", shop_name(n), 1, kEight + (n * 30s)});
+  }
+  EXPECT_THAT(results_of({program, {{kRows.name, rows}}, &Row::shop, true}),
+              UnorderedElementsAre("k0 32"));
+}
+
+std::string name_of(const ::testing::TestParamInfo<Way>& way) {
+  return Texts{"FileWithOneThread", "FileWithFourThreads", "OnePartition", "FourPartitions"}.at(way.index);
+}
+
+INSTANTIATE_TEST_SUITE_P(EachWay, ReportedCases,
+                         ::testing::Values(Way::kFileWithOneThread, Way::kFileWithFourThreads,
+                                           Way::kOnePartition, Way::kFourPartitions),
+                         name_of);
+
+}  // namespace
+}  // namespace weir::test::graphs::reported_cases_test
