@@ -5,6 +5,7 @@
 #include "tests/support/size_of_run.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -45,7 +46,6 @@ Checker::Verdict Checker::judge(const Graph& graph, const Run& run) const {
   const bool has_warned = verdict.log.find("can differ between runs") != std::string::npos ||
                           verdict.log.find("order of arrival") != std::string::npos;
   if (has_warned && !verdict.is_error && !verdict.failure.empty()) {
-    verdict.failure.clear();
     verdict.is_excused = true;
   }
   return verdict;
@@ -57,8 +57,13 @@ void Checker::expect_to_pass(const Graph& graph, const Run& run) {
   }
   const Verdict verdict = judge(graph, run);
   ++runs_;
-  excused_ += verdict.is_excused ? 1 : 0;
-  if (verdict.failure.empty()) {
+  if (verdict.is_excused) {
+    excused_.push_back(graph.seed);
+  }
+  if (verdict.is_excused && is_one_seed()) {
+    fmt::print("excused: {}\n{}{}\nlog:\n{}", run.describe(), graph.describe(), verdict.failure, verdict.log);
+  }
+  if (verdict.failure.empty() || verdict.is_excused) {
     return;
   }
   std::string text = fmt::format("WEIR_TEST_SEED={}: {}\n{}{}", graph.seed, run.describe(),
@@ -67,7 +72,7 @@ void Checker::expect_to_pass(const Graph& graph, const Run& run) {
     Verdict last = verdict;
     const Graph small = reduce_graph(graph, [&](const Graph& candidate) {
       const Verdict next = judge(candidate, run);
-      const bool fails_alike = !next.failure.empty() && next.is_error == verdict.is_error;
+      const bool fails_alike = !next.failure.empty() && !next.is_excused && next.is_error == verdict.is_error;
       last = fails_alike ? next : last;
       return fails_alike;
     });
@@ -77,8 +82,8 @@ void Checker::expect_to_pass(const Graph& graph, const Run& run) {
 }
 
 void Checker::expect_few_excuses() const {
-  fmt::print("{} of {} runs differed after a warning\n", excused_, runs_);
-  EXPECT_LE(excused_, 3 + (runs_ / 10));
+  fmt::print("{} of {} runs differed after a warning: {}\n", excused_.size(), runs_, excused_);
+  EXPECT_LE(std::ssize(excused_), 3 + (runs_ / 20));
 }
 
 }  // namespace weir::test::graphs

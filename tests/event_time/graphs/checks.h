@@ -39,7 +39,7 @@ class Checker {
 
   Check check_;
   int runs_ = 0;
-  int excused_ = 0;
+  std::vector<std::uint64_t> excused_;  // seeds
 };
 
 }  // namespace weir::test::graphs

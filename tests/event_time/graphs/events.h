@@ -35,6 +35,8 @@ struct Event {
   // only if their paths are equal.
   std::uint64_t path = 0;
   bool is_second = false;  // it comes from a node's second input
+
+  friend bool operator==(const Event&, const Event&) = default;
 };
 using Events = std::vector<Event>;  // by moment
 

@@ -50,6 +50,8 @@ const std::vector<Node>& all_forms() {
     }
     forms.push_back({.op = Op::kStreamJoin, .join = Join::kOuter});
     forms.push_back({.op = Op::kTableJoin, .join = Join::kOuter});
+    forms.push_back({.op = Op::kProcess, .size = 1});
+    forms.push_back({.op = Op::kLanes, .size = 1});
     add_aggregation_forms(forms);
     return forms;
   }();
@@ -230,6 +232,7 @@ class Generator {
     } else if (node.groups()) {
       node.by = one_of({By::kKey, By::kKey, By::kUser, By::kShop});
     }
+    node.join = op == Op::kVersionedJoin ? Join::kLeft : node.join;
     if (op == Op::kCogroup || op == Op::kWindowCogroup) {
       node.fold = Fold::kAggregate;
     } else if (op == Op::kMaxKeys) {
@@ -254,7 +257,7 @@ class Generator {
   void draw_periods(Node& node) {
     const Op op = node.op;
     const bool has_timers = (op == Op::kKeyed || op == Op::kConnect) && rng_.chance(2, 3);
-    if (has_timers || op == Op::kDistinct || op == Op::kSuppress) {
+    if (has_timers || node.size > 0 || op == Op::kDistinct || op == Op::kSuppress) {
       node.size = duration();
     } else if (op == Op::kMaxKeys || op == Op::kTop || op >= Op::kTableTop) {
       node.size = rng_.between(2, node.by == By::kShop ? 2 : 4);
@@ -268,7 +271,7 @@ class Generator {
     if (op == Op::kToTable || op == Op::kAggregate || op == Op::kCogroup) {
       node.ttl = node.ttl > 0 || rng_.chance(1, 5) ? duration() : 0;
     }
-    if (has_timers || op == Op::kDistinct || op == Op::kToTable ||
+    if (has_timers || op == Op::kDistinct || op == Op::kToTable || op == Op::kRepartition ||
         (op >= Op::kTableFilter && op <= Op::kTableMap)) {
       node.is_variant = rng_.chance(1, 2);
     }

@@ -1,10 +1,12 @@
 #include "tests/event_time/graphs/generator.h"
 
+#include "tests/event_time/graphs/checks.h"
 #include "tests/event_time/graphs/run.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <fstream>
 #include <regex>
 #include <set>
@@ -78,6 +80,24 @@ TEST(GraphGenerator, DeterminesTheResultsOfMostOperators) {
   }
   fmt::print("{} of {} operators are compared\n", compared, operators);
   EXPECT_GE(compared * 100, operators * 85);
+}
+
+// Otherwise an operator could find a record late although the input is sorted.
+TEST(GraphReference, GivesNoOperatorARecordFromBeforeItsTime) {
+  for (const std::uint64_t seed : selected_seeds(seeds_for_all_forms(), 2000)) {
+    const Graph graph = generate_graph(seed);
+    const Outputs outputs = interpret(graph);
+    const std::vector<Timing> timings = timings_of(graph);
+    for (std::size_t node = 0; node < outputs.size(); ++node) {
+      const auto is_late = [&timing = timings[node]](const Event& event) {
+        return event.time < std::min(event.moment.clock, timing.end) - timing.lag;
+      };
+      for (const std::size_t input : graph.nodes[node].inputs) {
+        EXPECT_TRUE(std::ranges::none_of(outputs[input].events, is_late))
+            << "WEIR_TEST_SEED=" << seed << ": node " << node << " of\n" << graph.describe();
+      }
+    }
+  }
 }
 
 }  // namespace

@@ -11,8 +11,9 @@ namespace {
 
 constexpr const char* kOpNames =
     "from table_from filter filter_not map_values flat_map_values map flat_map select_key peek "
-    "merge branch repartition assume_partitioned distinct process process_values in_lanes keyed "
-    "connect in_time_order stream_join join_until join_forever join_asof global_join lookup window "
+    "merge branch repartition assume_partitioned distinct process_values process in_lanes keyed "
+    "connect in_time_order stream_join join_until join_forever versioned_join "
+    "join_asof global_join lookup window "
     "window_cogroup window_of_all window_top top_per_window to_table aggregate max_keys cogroup "
     "top to_stream emit_on_change table_filter table_filter_not table_map suppress table_join "
     "foreign_join regroup table_top group_top";
@@ -90,6 +91,16 @@ std::string Graph::describe() const {
 bool Graph::is_leaf(std::size_t node) const {
   return std::ranges::none_of(
       nodes, [node](const Node& other) { return std::ranges::count(other.inputs, node) > 0; });
+}
+
+bool Graph::is_combined(std::size_t node) const {
+  for (std::size_t reader = node + 1; reader < nodes.size(); ++reader) {
+    const std::vector<std::size_t>& read = nodes[reader].inputs;
+    if (std::ranges::count(read, node) > 0 && (read.size() > 1 || is_combined(reader))) {
+      return true;
+    }
+  }
+  return false;
 }
 
 const std::string& key_by(By by, const std::string& key, const Row& row) {

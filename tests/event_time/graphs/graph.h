@@ -36,15 +36,17 @@ enum class Op {
   kRepartition,
   kAssumePartitioned,
   kDistinct,
-  kProcess,
   kProcessValues,
+  // The next four have timers if they have a size.
+  kProcess,
   kLanes,
-  kKeyed,  // with timers if it has a size, like kConnect
+  kKeyed,
   kConnect,
   kInTimeOrder,
   kStreamJoin,
   kJoinUntil,
   kJoinForever,
+  kVersionedJoin,  // with a versioned table of the second stream
   kAsofJoin,
   kGlobalJoin,
   kLookup,  // of a stream and a table
@@ -91,7 +93,8 @@ struct Node {
   Emission emission = Emission::kOnClose;
   bool pre_aggregates = false;
   // The other form of the operator: a store for a derived table, tombstones for kToTable, an id for
-  // kDistinct, timers that are cancelled, a merge function or a topic for late records.
+  // kDistinct, timers that are cancelled, a merge function, a topic for late records, or
+  // a number of partitions.
   bool is_variant = false;
   Millis size = 0;     // also a gap, a limit, a number of keys or ranks, or a join's `before`
   Millis advance = 0;  // also a join's `after`
@@ -127,6 +130,8 @@ struct Graph {
   // One line for each node, and for each input if there are few.
   std::string describe() const;
   bool is_leaf(std::size_t node) const;
+  // Whether its results meet those of another node, now or later.
+  bool is_combined(std::size_t node) const;
 };
 
 const std::string& key_by(By by, const std::string& key, const Row& row);

@@ -128,7 +128,9 @@ Rows ProgramBuilder::branch() {
 
 Rows ProgramBuilder::by_partition() {
   if (node().op == Op::kRepartition) {
-    return use("Stream::repartition", stream().repartition(name()));
+    // Inputs that are joined need equal numbers of partitions.
+    const bool has_count = node().is_variant && !graph_.is_combined(index_);
+    return use("Stream::repartition", stream().repartition({name(), has_count ? 3 : 0}));
   }
   if (node().op == Op::kDistinct) {
     return use("Stream::distinct", node().is_variant ? stream().distinct(name(), size(), id_of)

@@ -10,15 +10,26 @@ using KeyedRows = Keyed<Text, Row, Number>;
 
 class FoldingProcessor final : public Processor<Text, Row> {
  public:
-  FoldingProcessor(KvStore<Text, Number> store, Number salt) : store_(store), salt_(salt) {}
+  FoldingProcessor(KvStore<Text, Number> store, TimerStore<Text> timer_store, const Node& node)
+      : store_(store), timer_store_(timer_store), salt_(node.salt), timer_after_(node.size) {}
 
   void init(Context& context) override {
     context_ = &context;
     states_ = context.store(store_);
+    if (timer_after_ > 0) {
+      timers_ = context.timers(timer_store_, [this](const Text& key, Timestamp time) {
+        const Number state = states_.get(key).value_or(0);
+        states_.erase(key);
+        context_->forward({key, row_of(mix(state, time))});
+      });
+    }
   }
   void process(const RowRecord& record) override {
     const Number state = mix(states_.get(record.key).value_or(0), record.value.n + salt_);
     states_.put(record.key, state);
+    if (timer_after_ > 0) {
+      timers_.set(record.key, record.timestamp + timer_after_);
+    }
     RowRecord result = record;
     result.value = row_of(state);
     context_->forward(result);
@@ -26,9 +37,12 @@ class FoldingProcessor final : public Processor<Text, Row> {
 
  private:
   KvStore<Text, Number> store_;
+  TimerStore<Text> timer_store_;
   Number salt_;
+  Millis timer_after_;
   Context* context_ = nullptr;
   KeyValueStoreView<Text, Number> states_;
+  Timers<Text> timers_;
 };
 
 class MappingProcessor final : public FixedKeyProcessor<Text, Row, Row> {
@@ -81,22 +95,38 @@ Rows ProgramBuilder::processor() {
   const KvStore<Text, Number> store{name()};
   const Rows placed =
       internal::Access::key_changed(stream()) ? stream().repartition(name()) : stream();
-  return use("Stream::process",
-             placed.process([=] { return std::make_unique<FoldingProcessor>(store, salt); }, store));
+  const TimerStore<Text> timers{name("-timers")};
+  const auto supply = [store, timers, own = node()] {
+    return std::make_unique<FoldingProcessor>(store, timers, own);
+  };
+  return use("Stream::process", node().size > 0 ? placed.process(supply, store, timers)
+                                                : placed.process(supply, store));
 }
 
 // A few records are retried, so that other keys overtake them.
 Rows ProgramBuilder::lanes() {
-  const auto handler = [salt = node().salt](const RowRecord& record,
-                                            LaneContext<Text, Row, Number>& lane) {
+  using Lane = LaneContext<Text, Row, Number>;
+  const auto handler = [salt = node().salt, after = node().size](const RowRecord& record, Lane& lane) {
     if (record.value.n % 41 == 7 && lane.attempt().attempt == 1) {
       return Outcome::retry({Errc::kTimedOut, "the first attempt fails"});
     }
     lane.state() = mix(lane.state().value_or(0), record.value.n + salt);
+    if (after > 0) {
+      lane.set_timer(record.timestamp + after);
+    }
     lane.forward({.key = record.key, .value = row_of(*lane.state())});
     return Outcome::ok();
   };
-  return use("Stream::in_lanes", stream().in_lanes(Lanes<Text, Row, Number>{name()}, handler));
+  const auto on_timer = [](const Text& key, Timestamp time, Lane& lane) {
+    lane.forward({.key = key, .value = row_of(mix(lane.state().value_or(0), time))});
+    lane.state().reset();
+    return Outcome::ok();
+  };
+  const Lanes<Text, Row, Number> handle{name()};
+  const TimerStore<Text> timers{name("-timers")};
+  return use("Stream::in_lanes", node().size > 0
+                                     ? stream().in_lanes(handle, {}, handler, timers, on_timer)
+                                     : stream().in_lanes(handle, handler));
 }
 
 Rows ProgramBuilder::keyed_function() {

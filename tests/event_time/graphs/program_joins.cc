@@ -14,6 +14,11 @@ Rows ProgramBuilder::stream_join() {
                : use("GroupedStream::left_join_asof",
                      first.left_join_asof(name(), grouped(1), history, left, grace()));
   }
+  if (node().op == Op::kVersionedJoin) {
+    const VersionedStore<Text, Row> history{name("-history"), std::chrono::days(200)};
+    const auto wait = node().grace > 0 ? std::optional(grace().period) : std::nullopt;
+    return stream().left_join(name(), stream(1).to_table(history), left, wait);
+  }
   if (node().op == Op::kJoinForever) {
     return stream().join(name(), stream(1), kJoinForever, inner);
   }

@@ -60,6 +60,8 @@ Output apply_node(const Graph& graph, const Step& step) {
     case Op::kJoinUntil:
     case Op::kJoinForever:
       return join_streams(step);
+    case Op::kVersionedJoin:
+      return look_up_versions(step);
     case Op::kAsofJoin:
       return join_as_of(step);
     case Op::kLookup:

@@ -70,6 +70,24 @@ const Event* partner_as_of(const Event& left, const Events& events, bool& is_cer
   return partner;
 }
 
+// The newest version that is not later than `record`, among those that have arrived when it is joined.
+const Event* version_for(const Event& record, const Events& events, const Node& node,
+                         Certainty& certainty) {
+  const Event* found = nullptr;
+  for (const Event& version : events) {
+    if (!version.is_second || version.time > record.time || version.moment > record.moment ||
+        (found != nullptr && version.time < found->time)) {
+      continue;
+    }
+    if ((version.moment == record.moment && node.grace == 0) ||
+        (found != nullptr && version.time == found->time && are_tied(version, *found))) {
+      certainty = Certainty::kNothing;
+    }
+    found = &version;
+  }
+  return found;
+}
+
 }  // namespace
 
 Output join_streams(const Step& step) {
@@ -133,6 +151,29 @@ Output look_up_rows(const Step& step) {
       table[event.key] = event.value;
     } else if (MaybeRow row = joined_rows(step.node, &*event.value, pointer_to(table[event.key]))) {
       output.events.emplace_back(event).value = std::move(row);
+    }
+  }
+  return output;
+}
+
+Output look_up_versions(const Step& step) {
+  Output output;
+  for (const auto& [key, events] : by_key(step.events)) {
+    for (Event event : events) {
+      if (event.is_second) {
+        continue;
+      }
+      if (step.node.grace > 0) {
+        event.moment = step.moment_at(event.time + step.node.grace);
+        event.path = extend_path(event.path, std::to_string(output.events.size()));
+        event.micros = event.micros == 0 ? 0 : Event::kUnknownMicros;
+      }
+      const Event* version = version_for(event, events, step.node, output.certainty);
+      event.value =
+          joined_rows(step.node, &*event.value, version != nullptr ? &*version->value : nullptr);
+      if (event.value.has_value()) {
+        output.events.push_back(std::move(event));
+      }
     }
   }
   return output;

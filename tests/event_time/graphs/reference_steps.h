@@ -18,6 +18,7 @@ Output order_by_time(const Step& step);
 Output join_streams(const Step& step);
 Output join_as_of(const Step& step);
 Output look_up_rows(const Step& step);
+Output look_up_versions(const Step& step);
 Output join_tables(const Step& step);
 Output join_on_foreign_key(const Step& step);
 

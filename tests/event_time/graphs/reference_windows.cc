@@ -80,8 +80,12 @@ void add_window(const Step& step, const std::string& key, Bounds bounds, const E
     add_updates(node, start, events, output.events);
   } else if (node.emission == Emission::kCached) {
     const std::string end = node.window == Window::kSession ? fmt::format("-{}", last) : "";
+    // The row counts from the moment at which it is final.
+    const Moment moment = node.window == Window::kUnlimited
+                              ? kEndOfInput
+                              : closed_window(step, key, bounds, events).moment;
     output.events.push_back({fmt::format("{}@{}{}", key, start, end), folded(node, events),
-                             latest_time(events), 0, events.back().moment});
+                             latest_time(events), 0, moment});
   } else if (node.op == Op::kWindowTop) {
     add_ranks(closed_window(step, key, bounds, events), best_rows(events, 2), start, output.events);
   } else {
@@ -114,9 +118,11 @@ Events best_of_each_window(const Step& step, const Events& results) {
 Output aggregate_windows(const Step& step) {
   const Node& node = step.node;
   Output output;
-  const auto keys = node.op == Op::kWindowOfAll ? std::map<std::string, Events>{{"all", step.events}}
-                                                : by_key(step.events);
-  for (const auto& [key, events] : keys) {
+  Events received = step.events;
+  for (Event& event : received) {
+    event.key = node.op == Op::kWindowOfAll ? "all" : event.key;
+  }
+  for (const auto& [key, events] : by_key(received)) {
     for (const Bounds& bounds : windows_over(node, events)) {
       Events inside;
       std::ranges::copy_if(events, std::back_inserter(inside), [&bounds](const Event& event) {

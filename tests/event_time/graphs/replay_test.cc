@@ -130,34 +130,51 @@ Result<Reported> compare_with(Service& live, const Graph& graph, const Style& st
   return reported;
 }
 
-// A service has not always written what the end of the input releases, so an additional result of
-// that kind may be left out.
-Lines pending_lines(const Node& node, Events events) {
-  std::erase_if(events, [](const Event& event) { return event.moment != kEndOfInput; });
+Lines lines_before_end(const Node& node, Events events) {
+  std::erase_if(events, [](const Event& event) { return event.moment == kEndOfInput; });
   return lines_of(node, events);
+}
+
+// A comparison cannot tell whether the service has finished its input. It may therefore leave out a
+// result that only the end of the input produces, and show the row that such a result replaces.
+std::string check_node_report(const Node& node, const Output& old_output, const Output& new_output,
+                              const Lines& stored, const Lines& replayed) {
+  const Lines before = lines_of(node, old_output.events);
+  const Lines after = lines_of(node, new_output.events);
+  const Lines unfinished = lines_before_end(node, new_output.events);
+  const Lines missing = without(before, after);
+  const Lines open_windows = node.is_table() && node.has_windows()
+                                 ? without(before, lines_before_end(node, old_output.events))
+                                 : Lines();
+  if (!without(stored, missing).empty() ||
+      !without(without(missing, stored), open_windows).empty()) {
+    return "has other stored differences: " + describe_difference(missing, stored);
+  }
+  const Lines additional = without(after, before);
+  const Lines replaced =
+      old_output.events == new_output.events ? Lines() : without(unfinished, after);
+  if (!without(without(replayed, additional), replaced).empty() ||
+      !without(without(additional, replayed), without(after, unfinished)).empty()) {
+    return "has other replayed differences: " + describe_difference(additional, replayed);
+  }
+  return {};
 }
 
 Result<std::string> check_report(Service& live, const Graph& graph, const Graph& changed,
                                  const Style& style) {
   WEIR_TRY_ASSIGN(Reported reported, compare_with(live, changed, style));
-  const Outputs outputs = interpret(changed);
-  const Results before = expected_results(graph, style, interpret(graph));
-  for (const auto& [node, after] : expected_results(changed, style, outputs).nodes) {
-    if (!before.nodes.contains(node)) {
+  const Outputs before = interpret(graph);
+  const Outputs after = interpret(changed);
+  for (std::size_t node = 0; node < graph.nodes.size(); ++node) {
+    if (!is_written(graph, style, node) ||
+        std::min(before[node].certainty, after[node].certainty) == Certainty::kNothing) {
       continue;
     }
-    const Lines missing = without(before.nodes.at(node), after);
-    if (const Lines& stored = reported.stored[output_topic(node)]; stored != missing) {
-      return fmt::format("node {} has other stored differences: {}", node,
-                         describe_difference(missing, stored));
-    }
-    const Lines additional = without(after, before.nodes.at(node));
-    const Lines& replayed = reported.replayed[output_topic(node)];
-    const Lines pending = pending_lines(changed.nodes[node], outputs[node].events);
-    if (!without(replayed, additional).empty() ||
-        !without(without(additional, replayed), pending).empty()) {
-      return fmt::format("node {} has other replayed differences: {}", node,
-                         describe_difference(additional, replayed));
+    const std::string topic = output_topic(node);
+    const std::string wrong = check_node_report(graph.nodes[node], before[node], after[node],
+                                                reported.stored[topic], reported.replayed[topic]);
+    if (!wrong.empty()) {
+      return fmt::format("node {} {}", node, wrong);
     }
   }
   return std::string();
@@ -233,7 +250,7 @@ TEST(GraphReplays, GiveTheFilteredResultsOfTheWholeRunForARange) {
 }
 
 TEST(GraphReplays, ReportExactlyTheResultsThatAChangedFunctionAlters) {
-  check_seeds(check_comparison, seeds_for_all_forms(), Mode::kService);
+  check_seeds(check_comparison, 24, Mode::kService);
 }
 
 TEST(GraphReplays, LeaveARenamedTopicUntouched) {

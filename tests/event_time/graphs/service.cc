@@ -14,6 +14,11 @@ std::string bytes_of(const Row& row) {
   return bytes;
 }
 
+// Such instances also die inside their calls to the log.
+bool is_interrupted(const Run& run) {
+  return run.has_crashes && run.seed % 3 == 0;
+}
+
 template <class T>
 constexpr bool kHasEveryUpdate = requires(T table) { table.every_update(); };
 
@@ -27,7 +32,7 @@ Service::Service(const Graph& graph, const Run& run, const Topology& topology)
     : graph_(graph),
       run_(run),
       rng_(run.seed),
-      deployment_({.seed = run.seed, .has_threads = run.mode == Mode::kReplay, .is_uneven = true},
+      deployment_({.seed = run.seed, .has_threads = run.mode == Mode::kReplay, .is_uneven = true, .is_interrupted = is_interrupted(run)},
                   [topology] { return topology; }),
       topics_(deployment_.log()) {
   // After a crash, at-least-once output would repeat records, and functions would fold them again.
@@ -39,6 +44,9 @@ Service::Service(const Graph& graph, const Run& run, const Topology& topology)
                {"commit.interval.ms", std::to_string(rng_.between(1, 200))}};
   if (rng_.chance(1, 2)) {
     settings_["buffered.records.per.partition"] = std::to_string(rng_.between(1, 50));
+  }
+  if (rng_.chance(1, 12)) {  // stores evict, and releases take several commits
+    settings_["weir.memory.max.bytes"] = std::to_string(4096U << rng_.below(3));
   }
   if (rng_.chance(1, 6) || !has_every_update()) {
     settings_["statestore.cache.max.bytes"] = "0";
@@ -126,7 +134,12 @@ Status Service::disturb() {
   const auto& instances = deployment_.instances();
   const std::string name =
       std::next(instances.begin(), rng_.between(0, std::ssize(instances) - 1))->first;
-  WEIR_TRY(end(name));
+  if (is_interrupted(run_)) {
+    count_drops(name);
+    WEIR_TRY(deployment_.interrupt(name, event_time::Deployment::Fate::kDies));
+  } else {
+    WEIR_TRY(end(name));
+  }
   WEIR_TRY(deployment_.step(rng_.between(0, 10)));
   return deployment_.start(rng_.chance(1, 4) ? name + "x" : name, settings_);
 }

@@ -38,6 +38,8 @@ Millis window_delay(const Node& node) {
 
 Millis delay_of(const Node& node) {
   switch (node.op) {
+    case Op::kProcess:
+    case Op::kLanes:
     case Op::kKeyed:
     case Op::kConnect:
       return node.size > 0 ? node.grace + 1 : 0;
@@ -46,6 +48,8 @@ Millis delay_of(const Node& node) {
       return node.grace + 1;
     case Op::kStreamJoin:
       return node.join == Join::kInner ? 0 : std::max(node.size, node.advance) + node.grace + 1;
+    case Op::kVersionedJoin:
+      return node.grace;
     case Op::kSuppress:
       return node.size;
     default:
