@@ -30,7 +30,9 @@ std::vector<std::uint64_t> selected_seeds(std::uint64_t usual, std::uint64_t ful
   if (const char* range = given_range(); range != nullptr) {
     char* rest = nullptr;
     first = std::strtoull(range, &rest, 10);
-    count = *rest == '-' ? std::max<std::uint64_t>(std::strtoull(rest + 1, nullptr, 10), first) + 1 - first : 1;
+    count = *rest == '-'
+                ? std::max<std::uint64_t>(std::strtoull(rest + 1, nullptr, 10), first) + 1 - first
+                : 1;
   }
   std::vector<std::uint64_t> seeds(count);
   std::iota(seeds.begin(), seeds.end(), first);
@@ -61,7 +63,8 @@ void Checker::expect_to_pass(const Graph& graph, const Run& run) {
     excused_.push_back(graph.seed);
   }
   if (verdict.is_excused && is_one_seed()) {
-    fmt::print("excused: {}\n{}{}\nlog:\n{}", run.describe(), graph.describe(), verdict.failure, verdict.log);
+    fmt::print("excused: {}\n{}{}\nlog:\n{}", run.describe(), graph.describe(), verdict.failure,
+               verdict.log);
   }
   if (verdict.failure.empty() || verdict.is_excused) {
     return;
@@ -72,7 +75,8 @@ void Checker::expect_to_pass(const Graph& graph, const Run& run) {
     Verdict last = verdict;
     const Graph small = reduce_graph(graph, [&](const Graph& candidate) {
       const Verdict next = judge(candidate, run);
-      const bool fails_alike = !next.failure.empty() && !next.is_excused && next.is_error == verdict.is_error;
+      const bool fails_alike =
+          !next.failure.empty() && !next.is_excused && next.is_error == verdict.is_error;
       last = fails_alike ? next : last;
       return fails_alike;
     });

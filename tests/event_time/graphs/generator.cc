@@ -245,6 +245,7 @@ class Generator {
       draw_windows(node);
     } else {
       draw_periods(node);
+      draw_options(node);
     }
     if (node.pre_aggregates || !node.is_aligned() || op == Op::kRegroup ||
         node.fold == Fold::kCount || node.fold == Fold::kCountDistinct ||
@@ -268,6 +269,11 @@ class Generator {
     if (has_timers || (op >= Op::kInTimeOrder && op <= Op::kAsofJoin && op != Op::kJoinForever)) {
       node.grace = duration_or_zero();
     }
+  }
+
+  void draw_options(Node& node) {
+    const Op op = node.op;
+    const bool has_timers = (op == Op::kKeyed || op == Op::kConnect) && node.size > 0;
     if (op == Op::kToTable || op == Op::kAggregate || op == Op::kCogroup) {
       node.ttl = node.ttl > 0 || rng_.chance(1, 5) ? duration() : 0;
     }

@@ -20,7 +20,8 @@ namespace {
 // clang-format, which indents members by two spaces and their bodies by more.
 std::set<std::string> public_functions(const std::string& header) {
   static const std::regex class_start(R"(^class (\w+)[^;]*$)");
-  static const std::regex function(R"(^  (?!using |static_assert|template |/)(?:[^ (][^(=]* )?([a-z_]+)\(.*)");
+  static const std::regex function(
+      R"(^  (?!using |static_assert|template |/)(?:[^ (][^(=]* )?([a-z_]+)\(.*)");
   std::ifstream file("operators/include/weir/operators/" + header);
   EXPECT_TRUE(file.is_open()) << header;
   std::set<std::string> functions;
@@ -44,10 +45,9 @@ std::set<std::string> public_functions(const std::string& header) {
 
 std::set<std::string> public_operators() {
   std::set<std::string> operators;
-  for (const char* header :
-       {"stream.h", "grouped_stream.h", "connected_streams.h", "windowed_stream.h",
-        "cogrouped_stream.h", "pre_aggregated_stream.h", "pre_aggregated_windows.h", "table.h",
-        "global_table.h"}) {
+  for (const char* header : {"stream.h", "grouped_stream.h", "connected_streams.h",
+                             "windowed_stream.h", "cogrouped_stream.h", "pre_aggregated_stream.h",
+                             "pre_aggregated_windows.h", "table.h", "global_table.h"}) {
     operators.merge(public_functions(header));
   }
   operators.erase("GlobalStoreView::get");  // not an operator
@@ -94,7 +94,8 @@ TEST(GraphReference, GivesNoOperatorARecordFromBeforeItsTime) {
       };
       for (const std::size_t input : graph.nodes[node].inputs) {
         EXPECT_TRUE(std::ranges::none_of(outputs[input].events, is_late))
-            << "WEIR_TEST_SEED=" << seed << ": node " << node << " of\n" << graph.describe();
+            << "WEIR_TEST_SEED=" << seed << ": node " << node << " of\n"
+            << graph.describe();
       }
     }
   }

@@ -29,7 +29,8 @@ std::string word_at(const char* words, Enum value) {
 }
 
 std::string describe_node(const Node& node) {
-  std::string text = fmt::format("{}({})", word_at(kOpNames, node.op), fmt::join(node.inputs, ", "));
+  std::string text =
+      fmt::format("{}({})", word_at(kOpNames, node.op), fmt::join(node.inputs, ", "));
   const auto add = [&text](bool applies, const std::string& word) {
     text += applies ? " " + word : "";
   };
@@ -38,7 +39,8 @@ std::string describe_node(const Node& node) {
   add(node.by != By::kKey, word_at("by_key by_user by_shop", node.by));
   add(node.join != Join::kInner, word_at("inner left outer", node.join));
   add(node.pre_aggregates, "pre_aggregate");
-  add(node.has_windows(), word_at("tumbling hopping calendar unlimited sliding session", node.window));
+  add(node.has_windows(),
+      word_at("tumbling hopping calendar unlimited sliding session", node.window));
   add(node.has_windows(),
       word_at("on_close at_window_end suppressed every_update cached", node.emission));
   add(folds, word_at("count reduce aggregate count_distinct", node.fold));
@@ -103,7 +105,7 @@ bool Graph::is_combined(std::size_t node) const {
   return false;
 }
 
-const std::string& key_by(By by, const std::string& key, const Row& row) {
+std::string key_by(By by, const std::string& key, const Row& row) {
   if (by == By::kKey) {
     return key;
   }

@@ -109,7 +109,7 @@ struct Node {
   // A table whose keys or rows suit no later node.
   bool is_terminal() const;
   // Whether its stream of changes keeps tombstones. Others than those of expiry may be repeated.
-  bool shows_tombstones() const { return ttl > 0 && !(op == Op::kToTable && is_variant); }
+  bool shows_tombstones() const { return ttl > 0 && (op != Op::kToTable || !is_variant); }
   // Whether `by` is the key by which it groups its inputs.
   bool groups() const;
 };
@@ -134,7 +134,7 @@ struct Graph {
   bool is_combined(std::size_t node) const;
 };
 
-const std::string& key_by(By by, const std::string& key, const Row& row);
+std::string key_by(By by, const std::string& key, const Row& row);
 std::string input_topic(std::size_t source);
 std::string output_topic(std::size_t node);
 inline constexpr const char* kGlobalTopic = "global";

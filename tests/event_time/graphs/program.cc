@@ -18,22 +18,12 @@ void ProgramBuilder::add_node() {
   } else if (op == Op::kTableSource) {
     keep(expiring(builder_.table_from(RowTopic::named(input_topic(index_)),
                                       KvStore<Text, Row>{name()}, &Row::at)));
-  } else if (op <= Op::kBranch) {
-    keep(stateless());
-  } else if (op <= Op::kDistinct) {
-    keep(by_partition());
-  } else if (op <= Op::kLanes) {
-    keep(op == Op::kLanes ? lanes() : processor());
-  } else if (op <= Op::kInTimeOrder) {
-    keep(keyed_function());
   } else if (op <= Op::kLookup) {
-    keep(op <= Op::kAsofJoin ? stream_join() : lookup());
+    keep(from_streams());
   } else if (node().has_windows()) {
     add_windows();
-  } else if (op == Op::kToTable || op == Op::kTop) {
-    keep(op == Op::kTop ? top_records() : to_table());
-  } else if (op <= Op::kCogroup) {
-    keep(node().pre_aggregates ? pre_aggregation() : aggregation());
+  } else if (op <= Op::kTop) {
+    keep(table_from_streams());
   } else if (op <= Op::kEmitOnChange) {
     keep(changes());
   } else if (op <= Op::kForeignJoin) {
@@ -45,6 +35,30 @@ void ProgramBuilder::add_node() {
   }
 }
 
+Rows ProgramBuilder::from_streams() {
+  const Op op = node().op;
+  if (op <= Op::kDistinct) {
+    return op <= Op::kBranch ? stateless() : by_partition();
+  }
+  if (op <= Op::kLanes) {
+    return op == Op::kLanes ? lanes() : processor();
+  }
+  if (op <= Op::kInTimeOrder) {
+    return keyed_function();
+  }
+  return op <= Op::kAsofJoin ? stream_join() : lookup();
+}
+
+RowTable ProgramBuilder::table_from_streams() {
+  if (node().op == Op::kToTable) {
+    return to_table();
+  }
+  if (node().op == Op::kTop) {
+    return top_records();
+  }
+  return node().pre_aggregates ? pre_aggregation() : aggregation();
+}
+
 void ProgramBuilder::keep(Rows stream) {
   if (style_.names_operators) {
     stream = use("Stream::named", stream.named(name("-operator")));
@@ -54,10 +68,10 @@ void ProgramBuilder::keep(Rows stream) {
     return;
   }
   operators_.insert("Stream::to");
-  const std::string topic = output_topic(index_);
+  const std::string_view topic = RowTopic::named(output_topic(index_)).name;
   if (style_.chooses_topics) {
     const auto is_even = [](const Row& row) { return row.n % 2 == 0; };
-    stream.filter(is_even).to([topic](const Row& /*row*/) { return topic; });
+    stream.filter(is_even).to([topic](const Row& /*row*/) { return Text(topic); });
     stream = stream.filter_not(is_even);
   }
   stream.to(topic);

@@ -6,7 +6,9 @@ RowTable ProgramBuilder::to_table() {
   if (!node().is_variant) {
     return expiring(with_tombstones(use("Stream::to_table", stream().to_table(name()))));
   }
-  const auto deletes = [salt = node().salt](const Row& row) { return mapped_or_deleted(row, salt); };
+  const auto deletes = [salt = node().salt](const Row& row) {
+    return mapped_or_deleted(row, salt);
+  };
   return expiring(use("Stream::to_table", stream().map_values(deletes).to_table(name())));
 }
 

@@ -77,6 +77,8 @@ class ProgramBuilder {
 
   // program.cc
   void add_node();
+  Rows from_streams();
+  RowTable table_from_streams();
   void keep(Rows stream);
   void keep(RowTable table);
   Rows stateless();

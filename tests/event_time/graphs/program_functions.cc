@@ -106,7 +106,8 @@ Rows ProgramBuilder::processor() {
 // A few records are retried, so that other keys overtake them.
 Rows ProgramBuilder::lanes() {
   using Lane = LaneContext<Text, Row, Number>;
-  const auto handler = [salt = node().salt, after = node().size](const RowRecord& record, Lane& lane) {
+  const auto handler = [salt = node().salt, after = node().size](const RowRecord& record,
+                                                                 Lane& lane) {
     if (record.value.n % 41 == 7 && lane.attempt().attempt == 1) {
       return Outcome::retry({Errc::kTimedOut, "the first attempt fails"});
     }

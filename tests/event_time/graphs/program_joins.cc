@@ -65,7 +65,8 @@ RowTable ProgramBuilder::table_join() {
   const KvStore<Text, Row> store{name()};
   if (node().op == Op::kForeignJoin) {
     return node().join == Join::kInner
-               ? use("Table::join_on", table().join_on(table(1), member(), inner, name("-on"), store))
+               ? use("Table::join_on",
+                     table().join_on(table(1), member(), inner, name("-on"), store))
                : use("Table::left_join_on",
                      table().left_join_on(table(1), member(), left, name("-on"), store));
   }
@@ -75,7 +76,8 @@ RowTable ProgramBuilder::table_join() {
     case Join::kLeft:
       return use("Table::left_join", table().left_join(table(1), left, store));
     default:
-      return use("Table::outer_join", table().outer_join(table(1), OuterJoiner{node().salt}, store));
+      return use("Table::outer_join",
+                 table().outer_join(table(1), OuterJoiner{node().salt}, store));
   }
 }
 

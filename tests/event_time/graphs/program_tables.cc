@@ -17,7 +17,8 @@ Rows ProgramBuilder::changes() {
                           : use("Table::emit_on_change", updates.emit_on_change(kUpdatesAsEvents));
   const bool shows_tombstones = graph_.nodes[node().inputs.front()].shows_tombstones();
   return stream.flat_map_values([shows_tombstones](const MaybeRow& row) {
-    return std::vector<Row>(row.has_value() || shows_tombstones ? 1 : 0, row.value_or(deleted_row()));
+    return std::vector<Row>(row.has_value() || shows_tombstones ? 1 : 0,
+                            row.value_or(deleted_row()));
   });
 }
 
@@ -50,8 +51,7 @@ RowTable ProgramBuilder::regrouped() {
   const auto unless_zero = [](Number total) { return total == 0 ? MaybeRow() : row_of(total); };
   if (node().fold == Fold::kReduce) {
     const auto weigh = [key = member()](const Row& row) { return std::pair(row.*key, row.n + 1); };
-    const auto sums = named(table().group_by(weigh))
-                          .reduce(name(), std::plus<Number>(), std::minus<Number>());
+    const auto sums = named(table().group_by(weigh)).reduce(name(), std::plus<>(), std::minus<>());
     return use("GroupedTable::reduce", sums).map_values(unless_zero);
   }
   const auto group = named(use("Table::group_by", table().group_by(Regroup{member()})));

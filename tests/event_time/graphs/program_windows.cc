@@ -89,9 +89,9 @@ void ProgramBuilder::keep_windows(Table<Key, MaybeRow> table) {
 
 ProgramBuilder::WindowedRows ProgramBuilder::cogroup_windows() {
   const auto first = grouped().cogroup(Adder{node().order});
-  auto windows = use("CogroupedStream::windowed_by",
-                     first.cogroup(grouped(1), Adder{node().order, node().salt})
-                         .windowed_by(time_windows()));
+  auto windows =
+      use("CogroupedStream::windowed_by",
+          first.cogroup(grouped(1), Adder{node().order, node().salt}).windowed_by(time_windows()));
   if (node().is_variant) {
     windows = use("WindowedCogroupedStream::with_shared_time", windows.with_shared_time());
     windows = use("WindowedCogroupedStream::late_to", windows.late_to(RowTopic{kLateTopic}));
@@ -132,8 +132,10 @@ Rows ProgramBuilder::ranked_windows() {
   }
   const auto ranks =
       node().pre_aggregates
-          ? use("PreAggregatedWindows::top",
-                grouped().pre_aggregate().windowed_by(time_windows()).top(name(), kBestTwo, &Row::n))
+          ? use("PreAggregatedWindows::top", grouped()
+                                                 .pre_aggregate()
+                                                 .windowed_by(time_windows())
+                                                 .top(name(), kBestTwo, &Row::n))
           : use("WindowedStream::top",
                 grouped().windowed_by(time_windows()).top(name(), kBestTwo, &Row::n));
   return ranks.map([](const Windowed<Text>& window, const Ranked<Row>& ranked) {
@@ -153,8 +155,9 @@ void ProgramBuilder::add_windows() {
     const auto windows = use("Stream::windowed_by", stream().windowed_by(time_windows()));
     keep_windows(with_tombstones(emitting(windows).count(name()).map_values(CountAsRow())));
   } else if (node().pre_aggregates) {
-    keep_windows(fold_windows(emitting(use("PreAggregatedStream::windowed_by",
-                                           grouped().pre_aggregate().windowed_by(time_windows())))));
+    keep_windows(
+        fold_windows(emitting(use("PreAggregatedStream::windowed_by",
+                                  grouped().pre_aggregate().windowed_by(time_windows())))));
   } else {
     auto windows = use("GroupedStream::windowed_by", grouped().windowed_by(time_windows()));
     if (node().is_variant) {

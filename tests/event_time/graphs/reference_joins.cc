@@ -21,13 +21,16 @@ MaybeRow joined_rows(const Node& node, const Row* left, const Row* right) {
   return exists ? paired(left, right, node.salt) : MaybeRow();
 }
 
-bool are_within_bounds(const Node& node, const Event& left, const Event& right) {
-  return node.op == Op::kJoinForever ||
-         (right.time >= left.time - node.size && right.time <= left.time + node.advance);
+bool are_partners(const Node& node, const Event& a, const Event& b) {
+  const Millis right_after_left = a.is_second ? a.time - b.time : b.time - a.time;
+  return a.is_second != b.is_second &&
+         (node.op == Op::kJoinForever ||
+          (right_after_left >= -node.size && right_after_left <= node.advance));
 }
 
 // The pairs that one record completes have no defined order.
-Event pair_of_events(const Node& node, const Event& later, const Event& earlier, std::size_t number) {
+Event pair_of_events(const Node& node, const Event& later, const Event& earlier,
+                     std::size_t number) {
   Event result = later;
   result.value = later.is_second ? paired(&*earlier.value, &*later.value, node.salt)
                                  : paired(&*later.value, &*earlier.value, node.salt);
@@ -96,9 +99,7 @@ Output join_streams(const Step& step) {
     std::vector<bool> is_matched(events.size());
     for (std::size_t later = 0; later < events.size(); ++later) {
       for (std::size_t earlier = 0; earlier < later; ++earlier) {
-        const Event& left = events[events[later].is_second ? earlier : later];
-        const Event& right = events[events[later].is_second ? later : earlier];
-        if (left.is_second != right.is_second && are_within_bounds(step.node, left, right)) {
+        if (are_partners(step.node, events[later], events[earlier])) {
           is_matched[later] = is_matched[earlier] = true;
           output.events.push_back(
               pair_of_events(step.node, events[later], events[earlier], output.events.size()));

@@ -76,8 +76,8 @@ class KeyedFunction {
  private:
   void fire(const Event* cause) {
     const Millis time = timers_.extract(timers_.begin()).value();
-    Event result = step_.released(key_, row_of(mix(std::exchange(state_, 0), time)),
-                                  time + step_.node.grace);
+    Event result =
+        step_.released(key_, row_of(mix(std::exchange(state_, 0), time)), time + step_.node.grace);
     result.time = time;
     if (cause != nullptr) {
       result.moment = cause->moment;

@@ -43,8 +43,9 @@ Range draw_range(const Graph& graph, std::uint64_t seed) {
 }
 
 Events within(Events events, Range range) {
-  std::erase_if(events,
-                [&](const Event& event) { return event.time < range.from || event.time >= range.to; });
+  std::erase_if(events, [&](const Event& event) {
+    return event.time < range.from || event.time >= range.to;
+  });
   return events;
 }
 
@@ -59,9 +60,10 @@ std::vector<bool> have_rows_as_of(const Graph& graph, const Outputs& outputs, Mi
       return node.ttl > 0 && !event.value.has_value() && event.time >= to &&
              event.time <= to + kExpiryMargin;
     };
-    have.push_back(timings[index].lag == 0 && node.op != Op::kSuppress &&
-                   std::ranges::none_of(outputs[index].events, expires) &&
-                   std::ranges::all_of(node.inputs, [&](std::size_t input) { return have[input]; }));
+    have.push_back(
+        timings[index].lag == 0 && node.op != Op::kSuppress &&
+        std::ranges::none_of(outputs[index].events, expires) &&
+        std::ranges::all_of(node.inputs, [&](std::size_t input) { return have[input]; }));
   }
   return have;
 }
@@ -78,7 +80,8 @@ Results expected_in_range(const Graph& graph, const Style& style, Range range) {
     const Node& node = graph.nodes[index];
     if (!node.is_table() || node.has_windows()) {
       expected.nodes[index] = lines_of(node, within(whole[index].events, range));
-    } else if (has_rows[index] && (range.from == 0 || whole[index].certainty == Certainty::kEverything)) {
+    } else if (has_rows[index] &&
+               (range.from == 0 || whole[index].certainty == Certainty::kEverything)) {
       expected.nodes[index] = lines_of(node, within(as_of[index].events, {range.from, INT64_MAX}));
     }
   }
@@ -89,7 +92,8 @@ Result<std::string> check_range(const Graph& graph, const Run& run) {
   const Range range = draw_range(graph, run.seed);
   const ReplayOptions options{range.from > 0 ? std::optional(range.from) : std::nullopt, range.to};
   WEIR_TRY_ASSIGN(const Results actual, replay_graph(graph, run, options));
-  const std::string difference = find_difference(expected_in_range(graph, run.style, range), actual);
+  const std::string difference =
+      find_difference(expected_in_range(graph, run.style, range), actual);
   return difference.empty()
              ? ""
              : fmt::format("from {} to {}: {}",
@@ -111,8 +115,9 @@ Result<Reported> compare_with(Service& live, const Graph& graph, const Style& st
                   main_program::Replay::prepare(path, build_program(graph, style).topology, options,
                                                 {.runs_lanes = true}));
   const cli::Notices notices([](const std::string& /*text*/) {});
-  WEIR_TRY_ASSIGN(main_program::ReplayComparison comparison,
-                  compare_with_live(*replay, live.log(), {path + "/none", kApplicationId}, notices));
+  WEIR_TRY_ASSIGN(
+      main_program::ReplayComparison comparison,
+      compare_with_live(*replay, live.log(), {path + "/none", kApplicationId}, notices));
   std::map<std::string, Node> writers;
   for (std::size_t node = 0; node < graph.nodes.size(); ++node) {
     writers[output_topic(node)] = graph.nodes[node];

@@ -15,11 +15,14 @@
 #include <string>
 #include <vector>
 
-// Small programs whose results once depended on how they were run.
+// Small programs whose results must not depend on how they are run.
 namespace weir::test::graphs::reported_cases_test {
 namespace {
 
-using namespace std::chrono_literals;
+using std::chrono::hours;
+using std::chrono::microseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::UnorderedElementsAre;
@@ -29,7 +32,7 @@ using Texts = std::vector<Text>;
 constexpr RowTopic kRows{"rows"};
 constexpr RowTopic kOthers{"others"};
 constexpr Topic<Text, Number> kOut{"out"};
-constexpr Instant kEight = Instant(std::chrono::milliseconds(kOrigin)) + 8h;
+constexpr Instant kEight = Instant(std::chrono::milliseconds(kOrigin)) + hours(8);
 
 struct Case {
   std::function<void(StreamBuilder&)> program;
@@ -119,32 +122,34 @@ class ReportedCases : public ::testing::TestWithParam<Way> {
 };
 
 void alert_on_large_rows_and_hours(const Rows& rows) {
-  const auto large = rows.filter([](const Row& row) { return row.n > 100; }).map([](const Row& row) {
-    return std::pair(row.user, row.n);
-  });
-  const auto busy = rows.group_by(&Row::shop)
-                        .windowed_by(TimeWindows::tumbling(1h, kNoGrace))
-                        .emit(Emit::kOnClose)
-                        .count("n")
-                        .to_stream()
-                        .map([](const Windowed<Text>& hour, Number count) {
-                          return std::pair(fmt::format("{}@{}", hour.key, hour.start % kDay / kHour), count);
-                        });
+  const auto large =
+      rows.filter([](const Row& row) { return row.n > 100; }).map([](const Row& row) {
+        return std::pair(row.user, row.n);
+      });
+  const auto busy =
+      rows.group_by(&Row::shop)
+          .windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
+          .emit(Emit::kOnClose)
+          .count("n")
+          .to_stream()
+          .map([](const Windowed<Text>& hour, Number count) {
+            return std::pair(fmt::format("{}@{}", hour.key, hour.start % kDay / kHour), count);
+          });
   large.merge(busy).to(kOut);
 }
 
 std::vector<Row> hourly_visits() {
   return {{"a", "x", 1, kEight},
-          {"b", "x", 1, kEight + 1h},
-          {"c", "x", 1, kEight + 2h},
-          {"d", "x", 1, kEight + 3h},
-          {"e", "x", 1, kEight + 4h}};
+          {"b", "x", 1, kEight + hours(1)},
+          {"c", "x", 1, kEight + hours(2)},
+          {"d", "x", 1, kEight + hours(3)},
+          {"e", "x", 1, kEight + hours(4)}};
 }
 
 TEST_P(ReportedCases, BranchesThatRejoinAfterARepartitionKeepTheirOrder) {
   const auto program = [](StreamBuilder& builder) {
     alert_on_large_rows_and_hours(
-        builder.from(kRows, &Row::at).select_key(&Row::user).distinct("seen", 1min));
+        builder.from(kRows, &Row::at).select_key(&Row::user).distinct("seen", minutes(1)));
   };
   EXPECT_THAT(results_of({program, {{kRows.name, hourly_visits()}}}),
               UnorderedElementsAre("x@8 1", "x@9 1", "x@10 1", "x@11 1", "x@12 1"));
@@ -163,17 +168,17 @@ TEST_P(ReportedCases, RowsExpireInQuietPartitions) {
     builder.from(kRows, &Row::at)
         .select_key(&Row::user)
         .to_table("t")
-        .expire_after(30min)
+        .expire_after(minutes(30))
         .group_by([](const Row& row) { return std::pair(row.shop, row.n); })
         .count("present")
         .filter([](Number count) { return count > 0; })
         .to(kOut);
   };
   const std::vector<Row> rows{{"a", "x", 1, kEight},
-                              {"b", "x", 1, kEight + 1min},
-                              {"c", "x", 1, kEight + 2min},
-                              {"d", "y", 1, kEight + 3min},
-                              {"e", "x", 1, kEight + 4h}};
+                              {"b", "x", 1, kEight + minutes(1)},
+                              {"c", "x", 1, kEight + minutes(2)},
+                              {"d", "y", 1, kEight + minutes(3)},
+                              {"e", "x", 1, kEight + hours(4)}};
   EXPECT_THAT(results_of({program, {{kRows.name, rows}}, &Row::shop, true}),
               UnorderedElementsAre("x 1"));
 }
@@ -197,7 +202,7 @@ TEST_P(ReportedCases, LanesGetASessionInOrderAfterAChangeOfTheKey) {
   Texts expected;
   for (Number n = 0; n < kRatings; ++n) {
     ratings.push_back({fmt::format("user{}", n % kRaters), fmt::format("film{}", mix(n, 1) % 23), n,
-                       kEight + (n * 1s)});
+                       kEight + seconds(n)});
     expected.push_back(fmt::format("{} {}", n, n < kRaters ? -1 : n - kRaters));
   }
   Texts results = results_of({program, {{kRows.name, ratings}}});
@@ -219,8 +224,9 @@ TEST_P(ReportedCases, ConnectOrdersItsInputsWithinAMillisecond) {
             })
         .to(kOut);
   };
-  const std::vector<Row> quotes{{"a", "x", 1, kEight + 100us}, {"a", "x", 2, kEight + 900us}};
-  const std::vector<Row> trades{{"b", "x", 0, kEight + 500us}};
+  const std::vector<Row> quotes{{"a", "x", 1, kEight + microseconds(100)},
+                                {"a", "x", 2, kEight + microseconds(900)}};
+  const std::vector<Row> trades{{"b", "x", 0, kEight + microseconds(500)}};
   EXPECT_THAT(results_of({program, {{kOthers.name, quotes}, {kRows.name, trades}}}),
               UnorderedElementsAre("x 1"));
 }
@@ -231,7 +237,7 @@ Case alert_on_third_row(Updates updates) {
   const auto program = [updates](StreamBuilder& builder) {
     const auto counts = builder.from(kRows, &Row::at)
                             .group_by(&Row::shop)
-                            .windowed_by(TimeWindows::tumbling(1min, kNoGrace))
+                            .windowed_by(TimeWindows::tumbling(minutes(1), kNoGrace))
                             .count("n");
     (updates == Updates::kEvery ? every_update(counts) : counts)
         .to_stream()
@@ -242,9 +248,9 @@ Case alert_on_third_row(Updates updates) {
   return {program,
           {{kRows.name,
             {{"a", "x", 1, kEight},
-             {"b", "x", 1, kEight + 1s},
-             {"c", "x", 1, kEight + 2s},
-             {"d", "x", 1, kEight + 3s}}}}};
+             {"b", "x", 1, kEight + seconds(1)},
+             {"c", "x", 1, kEight + seconds(2)},
+             {"d", "x", 1, kEight + seconds(3)}}}}};
 }
 
 TEST_P(ReportedCases, AFilterSeesEveryUpdateOfACount) {
@@ -265,14 +271,18 @@ TEST_P(ReportedCases, MaxKeysLimitsAllKeysTogether) {
         .group_by(&Row::user)
         .max_keys(12)
         .aggregate(
-            "sums", [] { return Number{0}; }, [](const Row& row, Number sum) { return sum + row.n; })
+            "sums", [] { return Number{0}; },
+            [](const Row& row, Number sum) { return sum + row.n; })
         .to(kOut);
   };
+  constexpr Number kRowCount = 400;
   std::vector<Row> rows;
-  for (Number n = 0; n < 400; ++n) {
-    rows.push_back({fmt::format("k{}", n % kKeys), shop_name(n), 1, kEight + (n * 1s)});
+  rows.reserve(kRowCount);
+  for (Number n = 0; n < kRowCount; ++n) {
+    rows.push_back({fmt::format("k{}", n % kKeys), shop_name(n), 1, kEight + seconds(n)});
   }
   Texts expected;
+  expected.reserve(kKeys);
   for (Number n = 0; n < kKeys; ++n) {
     expected.push_back(fmt::format("k{} 1", n));
   }
@@ -283,21 +293,22 @@ TEST_P(ReportedCases, MaxKeysLimitsAllKeysTogether) {
 // Seven keys fall silent, and one continues for 16 minutes.
 TEST_P(ReportedCases, CountsOfSilentKeysHaveExpiredAtTheEnd) {
   const auto program = [](StreamBuilder& builder) {
-    builder.from(kRows, &Row::at).group_by(&Row::user).count("n").expire_after(1min).to(kOut);
+    builder.from(kRows, &Row::at).group_by(&Row::user).count("n").expire_after(minutes(1)).to(kOut);
   };
   std::vector<Row> rows;
   for (Number n = 1; n <= 7; ++n) {
-    rows.push_back({fmt::format("k{}", n), shop_name(n), 1, kEight + (n * 1s)});
+    rows.push_back({fmt::format("k{}", n), shop_name(n), 1, kEight + seconds(n)});
   }
   for (Number n = 1; n <= 32; ++n) {
-    rows.push_back({"k0", shop_name(n), 1, kEight + (n * 30s)});
+    rows.push_back({"k0", shop_name(n), 1, kEight + seconds(30 * n)});
   }
   EXPECT_THAT(results_of({program, {{kRows.name, rows}}, &Row::shop, true}),
               UnorderedElementsAre("k0 32"));
 }
 
 std::string name_of(const ::testing::TestParamInfo<Way>& way) {
-  return Texts{"FileWithOneThread", "FileWithFourThreads", "OnePartition", "FourPartitions"}.at(way.index);
+  return Texts{"FileWithOneThread", "FileWithFourThreads", "OnePartition", "FourPartitions"}.at(
+      way.index);
 }
 
 INSTANTIATE_TEST_SUITE_P(EachWay, ReportedCases,

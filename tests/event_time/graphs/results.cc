@@ -83,7 +83,7 @@ std::string describe_difference(const Lines& expected, const Lines& actual) {
 }
 
 std::string find_difference(const Results& expected, const Results& actual) {
-  const std::string drops =
+  std::string drops =
       actual.dropped == 0 ? "" : fmt::format("{} records were dropped. ", actual.dropped);
   for (const auto& [node, lines] : expected.nodes) {
     if (lines != actual.nodes.at(node)) {

@@ -43,8 +43,9 @@ Row row_of(Number n) {
 }
 
 std::string text_of(const Row& row) {
-  return fmt::format("{}/{}/{}{}{}", row.user, row.shop, row.n, row.trail,
-                     row.at == Instant() ? "" : fmt::format("/{}", row.at.time_since_epoch().count()));
+  return fmt::format(
+      "{}/{}/{}{}{}", row.user, row.shop, row.n, row.trail,
+      row.at == Instant() ? "" : fmt::format("/{}", row.at.time_since_epoch().count()));
 }
 
 bool passes(const Row& row, Number salt) {
@@ -60,9 +61,10 @@ MaybeRow mapped_or_deleted(const Row& row, Number salt) {
 }
 
 std::vector<Row> expanded(const Row& row, Number salt) {
-  std::vector<Row> rows;
-  for (Number index = 0; index < mix(row.n, salt) % 3; ++index) {
-    rows.push_back(row_of(mix(mix(index, row.n), salt)));
+  std::vector<Row> rows(static_cast<std::size_t>(mix(row.n, salt) % 3));
+  Number index = 0;
+  for (Row& made : rows) {
+    made = row_of(mix(mix(index++, row.n), salt));
   }
   return rows;
 }
@@ -76,7 +78,8 @@ Number id_of(const Row& row) {
 }
 
 Row paired(const Row* left, const Row* right, Number salt) {
-  return row_of(mix(mix(left != nullptr ? left->n + 1 : 0, right != nullptr ? right->n + 1 : 0), salt));
+  return row_of(
+      mix(mix(left != nullptr ? left->n + 1 : 0, right != nullptr ? right->n + 1 : 0), salt));
 }
 
 Row tagged(const Row& row, Number tag) {

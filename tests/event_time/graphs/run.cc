@@ -87,7 +87,8 @@ std::string Run::describe() const {
   return fmt::format("{}{}, {} thread(s){}{}{}{}{}", kModes.at(static_cast<std::size_t>(mode)),
                      mode == Mode::kFiles ? "" : fmt::format(", {} partition(s)", partitions),
                      threads, instances > 1 ? fmt::format(", {} instances", instances) : "",
-                     has_live_input ? ", live input" : "", has_crashes ? ", crashes" : "", style.names_operators ? ", named" : "",
+                     has_live_input ? ", live input" : "", has_crashes ? ", crashes" : "",
+                     style.names_operators ? ", named" : "",
                      style.writes_only_leaves ? ", only leaves" : "");
 }
 
@@ -115,7 +116,8 @@ Result<Results> replay_graph(const Graph& graph, const Run& run, ReplayOptions r
   Service stored(graph, run, topology);
   WEIR_TRY(stored.store_only());
   range.runs_lanes = true;
-  WEIR_TRY_ASSIGN(const FileRun finished, run_replay(topology, stored.log(), options_of(run), range));
+  WEIR_TRY_ASSIGN(const FileRun finished,
+                  run_replay(topology, stored.log(), options_of(run), range));
   return results_of(graph, run, finished);
 }
 

@@ -32,7 +32,10 @@ Service::Service(const Graph& graph, const Run& run, const Topology& topology)
     : graph_(graph),
       run_(run),
       rng_(run.seed),
-      deployment_({.seed = run.seed, .has_threads = run.mode == Mode::kReplay, .is_uneven = true, .is_interrupted = is_interrupted(run)},
+      deployment_({.seed = run.seed,
+                   .has_threads = run.mode == Mode::kReplay,
+                   .is_uneven = true,
+                   .is_interrupted = is_interrupted(run)},
                   [topology] { return topology; }),
       topics_(deployment_.log()) {
   // After a crash, at-least-once output would repeat records, and functions would fold them again.
@@ -98,7 +101,8 @@ Status Service::create_topics() {
     if (graph_.nodes[node].is_source()) {
       WEIR_TRY(topics_.create(input_topic(node), run_.partitions));
     }
-    WEIR_TRY(is_written(graph_, run_.style, node) ? topics_.create(output_topic(node), 1) : Status());
+    WEIR_TRY(is_written(graph_, run_.style, node) ? topics_.create(output_topic(node), 1)
+                                                  : Status());
   }
   WEIR_TRY(topics_.create(kLateTopic, 1));
   WEIR_TRY(topics_.create(kGlobalTopic, 2));
