@@ -148,13 +148,4 @@ class ProgramBuilder {
   std::set<std::string> operators_;
 };
 
-template <class T>
-T every_update(const T& table) {
-  if constexpr (requires { table.every_update(); }) {
-    return table.every_update();
-  } else {
-    return table;
-  }
-}
-
 }  // namespace weir::test::graphs

@@ -11,7 +11,7 @@ struct Regroup {
 }  // namespace
 
 Rows ProgramBuilder::changes() {
-  const RowTable updates = use("Table::every_update", every_update(table()));
+  const RowTable updates = use("Table::every_update", table().every_update());
   const auto stream = node().op == Op::kToStream
                           ? use("Table::to_stream", updates.to_stream(kUpdatesAsEvents))
                           : use("Table::emit_on_change", updates.emit_on_change(kUpdatesAsEvents));

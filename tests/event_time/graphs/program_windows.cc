@@ -80,7 +80,7 @@ void ProgramBuilder::keep_windows(Table<Key, MaybeRow> table) {
   if (node().emission == Emission::kSuppressed) {
     table = table.suppress(Suppressed::until_window_closes().named(name("-final")));
   } else if (node().emission == Emission::kEveryUpdate) {
-    table = every_update(table);
+    table = table.every_update();
   }
   keep(table.to_stream(kUpdatesAsEvents).map([](const Key& window, const MaybeRow& row) {
     return std::pair(group_of(window.key), tagged(row.value_or(deleted_row()), window.start));

@@ -239,7 +239,7 @@ Case alert_on_third_row(Updates updates) {
                             .group_by(&Row::shop)
                             .windowed_by(TimeWindows::tumbling(minutes(1), kNoGrace))
                             .count("n");
-    (updates == Updates::kEvery ? every_update(counts) : counts)
+    (updates == Updates::kEvery ? counts.every_update() : counts)
         .to_stream()
         .filter([](Number count) { return count == 3; })
         .select_key([](const Windowed<Text>& minute, Number /*count*/) { return minute.key; })

@@ -17,9 +17,6 @@ namespace {
 AppOptions options_of(const Run& run) {
   AppOptions options{.application_id = kApplicationId};
   options.num_stream_threads = run.threads;
-  if (!has_every_update()) {
-    options.statestore_cache_max_bytes = 0;
-  }
   return options;
 }
 

@@ -19,14 +19,7 @@ bool is_interrupted(const Run& run) {
   return run.has_crashes && run.seed % 3 == 0;
 }
 
-template <class T>
-constexpr bool kHasEveryUpdate = requires(T table) { table.every_update(); };
-
 }  // namespace
-
-bool has_every_update() {
-  return kHasEveryUpdate<Table<std::string, Row>>;
-}
 
 Service::Service(const Graph& graph, const Run& run, const Topology& topology)
     : graph_(graph),
@@ -51,7 +44,7 @@ Service::Service(const Graph& graph, const Run& run, const Topology& topology)
   if (rng_.chance(1, 12)) {  // stores evict, and releases take several commits
     settings_["weir.memory.max.bytes"] = std::to_string(4096U << rng_.below(3));
   }
-  if (rng_.chance(1, 6) || !has_every_update()) {
+  if (rng_.chance(1, 6)) {
     settings_["statestore.cache.max.bytes"] = "0";
   }
 }

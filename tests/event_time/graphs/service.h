@@ -12,7 +12,6 @@
 namespace weir::test::graphs {
 
 inline constexpr const char* kApplicationId = "graph";
-bool has_every_update();
 
 // The program of a graph on a log in memory. It borrows the graph.
 class Service {
