@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <exception>
 #include <numeric>
 
 namespace weir::test::graphs {
@@ -20,6 +21,15 @@ const char* given_range() {
 
 bool is_one_seed() {
   return testing::given_seed().has_value() && !testing::is_full_run() && given_range() == nullptr;
+}
+
+// An exception fails one seed, and the others still run.
+Result<std::string> call_check(const Check& check, const Graph& graph, const Run& run) {
+  try {
+    return check(graph, run);
+  } catch (const std::exception& exception) {
+    return Error(Errc::kCorrupt, fmt::format("exception: {}", exception.what()));
+  }
 }
 
 }  // namespace
@@ -41,7 +51,7 @@ std::vector<std::uint64_t> selected_seeds(std::uint64_t usual, std::uint64_t ful
 
 Checker::Verdict Checker::judge(const Graph& graph, const Run& run) const {
   const testing::CapturedLog log;
-  const Result<std::string> outcome = check_(graph, run);
+  const Result<std::string> outcome = call_check(check_, graph, run);
   Verdict verdict{.failure = outcome.ok() ? *outcome : outcome.error().to_string(),
                   .is_error = !outcome.ok(),
                   .log = log.text()};
