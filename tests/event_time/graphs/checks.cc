@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <exception>
 #include <numeric>
+#include <sstream>
 
 namespace weir::test::graphs {
 namespace {
@@ -21,6 +22,18 @@ const char* given_range() {
 
 bool is_one_seed() {
   return testing::given_seed().has_value() && !testing::is_full_run() && given_range() == nullptr;
+}
+
+// The same words about a record that was behind are no excuse, because the input is sorted.
+bool has_warned_of_plan(const std::string& log) {
+  std::istringstream lines(log);
+  for (std::string line; std::getline(lines, line);) {
+    const auto has = [&line](const char* words) { return line.find(words) != std::string::npos; };
+    if ((has("can differ between runs") || has("order of arrival")) && !has("a record was")) {
+      return true;
+    }
+  }
+  return false;
 }
 
 // An exception fails one seed, and the others still run.
@@ -55,11 +68,8 @@ Checker::Verdict Checker::judge(const Graph& graph, const Run& run) const {
   Verdict verdict{.failure = outcome.ok() ? *outcome : outcome.error().to_string(),
                   .is_error = !outcome.ok(),
                   .log = log.text()};
-  const bool has_warned = verdict.log.find("can differ between runs") != std::string::npos ||
-                          verdict.log.find("order of arrival") != std::string::npos;
-  if (has_warned && !verdict.is_error && !verdict.failure.empty()) {
-    verdict.is_excused = true;
-  }
+  verdict.is_excused =
+      !verdict.failure.empty() && !verdict.is_error && has_warned_of_plan(verdict.log);
   return verdict;
 }
 

@@ -52,7 +52,9 @@ class KeyedFunction {
     while (!timers_.empty() && step_.moment_at(*timers_.begin() + node.grace) < event.moment) {
       fire(nullptr);
     }
-    while (!timers_.empty() && *timers_.begin() <= event.time - node.grace) {
+    // The timers of a processor follow only the operator's time.
+    while (node.op != Op::kProcess && !timers_.empty() &&
+           *timers_.begin() <= event.time - node.grace) {
       fire(&event);
     }
     state_ = mix(state_, event.value->n + (event.is_second ? 0 : node.salt));
