@@ -45,6 +45,28 @@ Events received_events(const Graph& graph, const Node& node, const Outputs& earl
   return events;
 }
 
+// For an operator of which only final rows are known: those before the end of the input, and what the
+// end changes.
+Output rows_around_end(const Step& step, Output (*final_rows_of)(const Step&)) {
+  Step unfinished = step;
+  std::erase_if(unfinished.events, [](const Event& event) { return event.moment == kEndOfInput; });
+  Output output = final_rows_of(unfinished);
+  for (Event& event : output.events) {
+    event.moment = {step.timing.end};
+  }
+  std::map<std::string, Event> before = final_rows(output.events);
+  std::map<std::string, Event> after = final_rows(final_rows_of(step).events);
+  for (const auto& [key, row] : before) {
+    after.try_emplace(key, Event{key, std::nullopt, row.time});
+  }
+  for (const auto& [key, row] : after) {
+    if (row.value != before[key].value) {
+      output.events.emplace_back(row).moment = kEndOfInput;
+    }
+  }
+  return output;
+}
+
 Output apply_node(const Graph& graph, const Step& step) {
   switch (step.node.op) {
     case Op::kDistinct:
@@ -85,13 +107,13 @@ Output apply_node(const Graph& graph, const Step& step) {
     case Op::kTableJoin:
       return join_tables(step);
     case Op::kForeignJoin:
-      return join_on_foreign_key(step);
+      return rows_around_end(step, join_on_foreign_key);
     case Op::kRegroup:
       return regroup_rows(step);
     case Op::kTop:
     case Op::kTableTop:
     case Op::kGroupTop:
-      return rank_rows(step);
+      return rows_around_end(step, rank_rows);
     default:
       return step.node.has_windows() ? aggregate_windows(step) : transform_records(step);
   }

@@ -201,8 +201,9 @@ Output join_on_foreign_key(const Step& step) {
   Output output{.events = {}, .certainty = Certainty::kFinalRows};
   for (const auto& [key, event] : final_rows(sides[0])) {
     const MaybeRow& other = others[key_by(step.node.by, key, *event.value)].value;
-    output.events.emplace_back(event).value =
-        joined_rows(step.node, &*event.value, pointer_to(other));
+    Event& result = output.events.emplace_back(event);
+    result.value = joined_rows(step.node, &*event.value, pointer_to(other));
+    result.time = step.timing.end;  // it is not compared
   }
   return output;
 }

@@ -205,7 +205,7 @@ Output rank_rows(const Step& step) {
   for (const auto& [group, events] : by_key(candidates)) {
     int rank = 0;
     for (const Row& row : best_rows(events, node.size)) {
-      output.events.push_back({fmt::format("{}#{}", group, ++rank), row, 0, 0, kEndOfInput});
+      output.events.push_back({fmt::format("{}#{}", group, ++rank), row, step.timing.end});
     }
   }
   return output;
