@@ -13,6 +13,7 @@ namespace weir::internal {
 namespace {
 
 constexpr std::string_view kPausedPrefix = "weir:paused:";
+constexpr const char* kFinishedMark = "weir:finished#";
 
 OperatorTimes::Values::const_iterator find_paused(const OperatorTimes::Values& values) {
   const auto found = values.lower_bound(std::string(kPausedPrefix));
@@ -50,7 +51,23 @@ void OperatorTimes::restore(const Values& stored) {
   if (const auto paused = find_paused(stored); paused != stored.end() && !has_paused()) {
     values_.insert(*paused);
   }
+  if (has_finished(stored)) {
+    set_finished(true);
+  }
   committed();
+}
+
+bool OperatorTimes::has_finished(const Values& values) {
+  return values.contains(kFinishedMark);
+}
+
+void OperatorTimes::set_finished(bool is_finished) {
+  if (is_finished) {
+    values_.emplace(kFinishedMark, 0);
+  }
+  if (!is_finished || !check_size(kInputProgressBytesMax).ok()) {
+    values_.erase(kFinishedMark);
+  }
 }
 
 bool OperatorTimes::has_paused(const Values& values) {

@@ -28,6 +28,10 @@ class OperatorTimes {
   bool has_changed() const { return values_ != committed_; }
   void committed() { committed_ = values_; }
 
+  // One more name is present from the end of the input until the task's next record.
+  static bool has_finished(const Values& values);
+  void set_finished(bool is_finished);
+
   // While a release is paused, one more name holds the bytes that describe it (ReleasePauses).
   static bool has_paused(const Values& values);
   bool has_paused() const { return has_paused(values_); }

@@ -499,6 +499,7 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   context_.begin_run();
   Reader& reader = readers_[run.partition];
   reader.is_unread = false;
+  times_.set_finished(false);
   std::size_t accepted = 0;
   if (!run_users_code([&] { accepted = consume(run, flow); })) {
     return stop_at(run, progress_);

@@ -170,7 +170,12 @@ bool Task::continue_with(Closing& closing) {
     closing.time.reset();
     advance(step, time);
   }
-  return closing.step == steps_.size();
+  const bool is_complete = closing.step == steps_.size();
+  times_.set_finished(is_complete && closing.closes_all &&
+                      std::ranges::all_of(steps_, [&](const Step& step) {
+                        return step.timing.stage <= closing.stage;
+                      }));
+  return is_complete;
 }
 
 }  // namespace weir::internal
