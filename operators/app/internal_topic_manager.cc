@@ -7,6 +7,7 @@
 #include "operators/plan/input_uses.h"
 #include "operators/plan/order_plan.h"
 #include "operators/session/session_partition.h"
+#include "operators/upgrade/emit_change.h"
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>
@@ -51,6 +52,7 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
                              std::string(store.value.serde),
                              internal_topic_name(id, changelog_name(store.name)), store.layout.key,
                              store.layout.value, store.schema});
+    record.stores.back().emit = emit_of(plan, store.name);
     if (store.columns != nullptr) {
       record.stores.back().column_members = store.columns->members;
     }

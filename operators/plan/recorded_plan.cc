@@ -38,6 +38,7 @@ void write_store(const RecordedPlan::Store& from, File::Store& to) {
   to.set_key_layout(from.key_layout);
   to.set_value_layout(from.value_layout);
   to.set_changelog_topic(from.changelog_topic);
+  to.set_emit(static_cast<std::uint32_t>(from.emit));
   for (const ColumnMember& member : from.column_members) {
     File::ColumnMember& written = *to.add_column_members();
     written.set_name(member.name);
@@ -61,6 +62,9 @@ Result<RecordedPlan::Store> read_store(const File::Store& from) {
                          from.key_layout(),  from.value_layout()};
   for (const File::ColumnMember& member : from.column_members()) {
     to.column_members.push_back({member.name(), member.offset()});
+  }
+  if (from.emit() <= static_cast<std::uint32_t>(RecordedEmit::kRevisedOnUpdate)) {
+    to.emit = static_cast<RecordedEmit>(from.emit());
   }
   if (!from.has_schema()) {
     return to;

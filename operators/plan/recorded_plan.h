@@ -16,6 +16,14 @@
 
 namespace weir::internal {
 
+// When the windows of a store pass on their results.
+enum class RecordedEmit : std::uint8_t {
+  kUnknown,  // not a windowed aggregation, or a plan of version 0.6 or earlier
+  kOnClose,
+  kOnUpdate,
+  kRevisedOnUpdate,  // only a later update corrects what an earlier one has caused downstream
+};
+
 // What an application records about itself, for tools and for the comparison at its next start
 // (docs/internals/formats/recorded_plan.md). Layouts are empty in plans of version 0.1.
 struct RecordedPlan {
@@ -35,6 +43,7 @@ struct RecordedPlan {
     std::string value_layout = {};
     state::StoreSchema schema = {};
     std::vector<ColumnMember> column_members = {};  // empty in plans up to version 0.5
+    RecordedEmit emit = RecordedEmit::kUnknown;
     friend bool operator==(const Store&, const Store&) = default;
   };
   struct SourceTopic {

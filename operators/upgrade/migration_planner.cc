@@ -1,6 +1,7 @@
 #include "operators/upgrade/migration_planner.h"
 
 #include "operators/upgrade/companion_stores.h"
+#include "operators/upgrade/emit_change.h"
 
 #include <weir/operators/internal/failed_rows.h>
 
@@ -246,6 +247,16 @@ Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
   const RecordedState& after = state.after;
   if (before.name != after.name && !after.is_lanes) {
     migration_.renames.push_back({before.name, after.name, after.sources});
+  }
+  if (!parts_.accepted.kept.contains(before.name)) {
+    WEIR_TRY_ASSIGN(EmitChange emit,
+                    check_emit_change(parts_.log, parts_.plan, before_, before, after));
+    if (!emit.conflict.empty()) {
+      return refuse_state(state, emit.conflict);
+    }
+    if (!emit.warning.empty()) {
+      migration_.warnings.push_back(std::move(emit.warning));
+    }
   }
   const std::int32_t partitions = state.partitions_before;
   const bool is_same_data = state.upgrade == nullptr && before.changelog == after.changelog;

@@ -438,7 +438,8 @@ std::vector<RecordedState> states_of(const RecordedPlan& plan) {
                           .sources = owner.source_topics,
                           .tasks = owner.tasks,
                           .schema = store.schema,
-                          .column_members = store.column_members});
+                          .column_members = store.column_members,
+                          .emit = store.emit});
       }
     }
   }

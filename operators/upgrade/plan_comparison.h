@@ -28,6 +28,7 @@ struct RecordedState {
   state::StoreSchema schema = {};
   std::vector<std::string> earlier_layouts = {};  // see RecordedPlan
   std::vector<ColumnMember> column_members = {};
+  RecordedEmit emit = RecordedEmit::kUnknown;
 
   std::string label() const { return (is_lanes ? "lanes " : "store ") + name; }
 };
