@@ -25,16 +25,10 @@ void warn_of_future(const SortedInput& input, const AppOptions& options, cli::No
   }
 }
 
-// A running application waits only for records that are already stored. A loader need not have the
-// permission to describe its group.
-void warn_if_running(Admin& admin, const std::string& application, const cli::Notices& notices) {
-  if (const Result<GroupDescription> group = admin.describe_group(application);
-      group.ok() && !group->members.empty()) {
-    notices.warn(fmt::format(
-        "application {} is running, so it can close windows and joins before all partitions have "
-        "their records; for the results of --read, load the files while it is stopped",
-        application));
-  }
+// A loader need not have the permission to describe the application's group.
+bool is_running(Admin& admin, const std::string& application) {
+  const Result<GroupDescription> group = admin.describe_group(application);
+  return group.ok() && !group->members.empty();
 }
 
 }  // namespace
@@ -96,9 +90,6 @@ Status FileLoad::run_alone() {
 Status FileLoad::run_on(cli::LogHandle& log) {
   WEIR_TRY(log.wait_until_ready([this] { return stop_.load(); }));
   WEIR_TRY(open(log.admin()));
-  if (files_.speed == 0) {
-    warn_if_running(log.admin(), options_.application_id, notices_);
-  }
   log::ProducerOptions options;
   options.batch_size = 64 << 10;
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
@@ -110,9 +101,20 @@ Status FileLoad::run_on(cli::LogHandle& log) {
 
 Status FileLoad::open(Admin& admin) {
   admin_ = &admin;
+  std::int64_t partitions = 0;
   for (const auto& [topic, totals] : input_.totals()) {
     WEIR_TRY(create_missing_topics(admin, {{topic, cli::history_config()}},
                                    options_.partitions.value_or(1)));
+    WEIR_TRY_ASSIGN(const TopicDescription found, admin.describe_topic(topic));
+    partitions += totals.has_keys ? found.partitions : 1;
+  }
+  writes_in_order_ =
+      partitions > 1 && (files_.speed > 0 || is_running(admin, options_.application_id));
+  if (writes_in_order_ && files_.speed == 0) {
+    notices_.warn(fmt::format(
+        "application {} is running, so each record must be stored before a later one is sent; for "
+        "a faster load, stop the application",
+        options_.application_id));
   }
   return {};
 }
@@ -126,8 +128,9 @@ Status FileLoad::run(log::Producer& producer, const std::string& /*topic*/) {
                                         {topic, files_.keeps_order ? 0 : totals.bytes}));
     targets.emplace(topic, Target{std::move(backfill)});
   }
-  Status sent = input_.drain(
-      [&](const SortedInput::Record& record) { return send(targets.at(record.topic), record); });
+  Status sent = input_.drain([&](const SortedInput::Record& record) {
+    return send(producer, targets.at(record.topic), record);
+  });
   WEIR_TRY(producer.flush());
   if (!sent.ok()) {
     return std::move(sent).error().with_context(fmt::format(
@@ -165,7 +168,7 @@ void FileLoad::await_turn(Timestamp event_time) {
 
 // The records get the time of the clock, so that retention counts from now. Untimed files follow
 // each other, as they do with --read.
-Status FileLoad::send(Target& target, const SortedInput::Record& record) {
+Status FileLoad::send(log::Producer& producer, Target& target, const SortedInput::Record& record) {
   if (files_.speed > 0 && record.event_time.timestamp >= 0) {
     await_turn(record.event_time.timestamp);
   }
@@ -173,6 +176,11 @@ Status FileLoad::send(Target& target, const SortedInput::Record& record) {
     return Error(Errc::kClosed, "interrupted");
   }
   time_ = std::max(time_ + (target.sent_bytes == 0 ? 1 : 0), system_clock().now());
+  const internal::ExactTime time =
+      record.event_time.timestamp >= 0 ? record.event_time : internal::ExactTime{time_};
+  if (writes_in_order_ && std::exchange(sent_time_, time) != time) {
+    WEIR_TRY(producer.flush());
+  }
   WEIR_TRY(target.backfill.send({record.topic, {}, record.key, record.value, time_, {}},
                                 target.sent_bytes));
   target.sent_bytes += std::max<std::size_t>(record.value.size(), 1);

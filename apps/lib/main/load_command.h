@@ -41,7 +41,7 @@ class FileLoad final : public cli::Feeder {
   FileLoad(const std::string& program, const internal::UserTopics& topics,
            const AppOptions& settings, const cli::StreamOptions& options, const FileOptions& files);
   Status run_on(cli::LogHandle& log);
-  Status send(Target& target, const SortedInput::Record& record);
+  Status send(log::Producer& producer, Target& target, const SortedInput::Record& record);
   void await_turn(Timestamp event_time);
 
   const std::string program_;
@@ -56,6 +56,10 @@ class FileLoad final : public cli::Feeder {
   std::optional<std::pair<Timestamp, MonotonicTime>>
       first_;  // the first event time, and when it was sent
   Timestamp time_ = 0;
+  // An application that runs meanwhile waits only for stored records, and the producer's batches
+  // reach their partitions in any order.
+  bool writes_in_order_ = false;
+  internal::ExactTime sent_time_;  // of the records that may not be stored yet
   std::uint64_t written_ = 0;
 };
 
