@@ -308,8 +308,9 @@ class Run {
     }
     if (!known.empty() && !options_.common.quiet) {
       say("{}: application {} previously read {}, and records from {} are added to those results; "
-          "for separate results, choose another --application-id and --output\n",
-          program_.name, options_.application_id, fmt::join(known, ", "), input);
+          "for separate results, choose another --application-id and {}\n",
+          program_.name, options_.application_id, fmt::join(known, ", "), input,
+          options_.output.empty() ? "rename the outputs with --topic NAME=OTHER" : "--output");
     }
     return {};
   }
