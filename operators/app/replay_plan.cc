@@ -2,20 +2,18 @@
 #include "operators/plan/graph.h"
 #include "operators/plan/order_plan.h"
 #include "operators/plan/ordered_stages.h"
-#include "operators/plan/output_windows.h"
+#include "operators/plan/table_updates.h"
 #include "operators/plan/time_plan.h"
 #include "operators/upgrade/plan_registry.h"
 
 #include <weir/operators/internal/replay_plan.h>
-#include <weir/operators/internal/window_plan.h>
+#include <weir/operators/internal/window_node.h>
 #include <weir/operators/lanes.h>
-#include <weir/runtime/endian.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
-#include <set>
+#include <functional>
 
 namespace weir::internal {
 namespace {
@@ -32,10 +30,44 @@ std::optional<std::int64_t> lookback_of(const PlanNode& node) {
   return is_stateless ? std::optional<std::int64_t>(0) : std::nullopt;
 }
 
-std::optional<std::int64_t> total_lookback(const Plan& plan) {
+// Whether a later record can still change the sink's row of a window that has closed.
+bool may_revise_windows(const Plan& plan, NodeId sink) {
+  const auto is_window = [](const PlanNode& node) { return node.windows != nullptr; };
+  return any_node(plan, upstream(plan, sink, kWithinTask, is_window), [&](const PlanNode& node) {
+    const bool keeps_rows = !node.is_stateless() && !node.withholds_results();
+    return !is_window(node) && (keeps_rows || node.parents.empty() || !node.join_inputs.empty());
+  });
+}
+
+// How far after a result the records lie that can still change it or make the node release it.
+std::optional<std::int64_t> lookahead_of(const Plan& plan, NodeId id) {
+  const PlanNode& node = plan.nodes[id];
+  const bool has_windowed_rows =
+      node.output.writes_table && node.layout.key.find("windowed<") != std::string::npos;
+  const bool rereads_output = !node.is_internal && node.kind == NodeKind::kSource &&
+                              !predecessors(plan, id, kAcrossTopics).empty();
+  // A record that moves to another rank is emitted again with its own timestamp.
+  const bool keeps_ranks =
+      node.op == Operator::kAggregate && plan.store(node.stores.front()).has_paired_keys;
+  if (node.traits.changes_times || rereads_output || keeps_ranks ||
+      (has_windowed_rows && may_revise_windows(plan, id))) {
+    return std::nullopt;
+  }
+  if (node.windows == nullptr) {
+    return node.traits.delay_ms;
+  }
+  const WindowShape& shape = *node.windows->shape;
+  return shape.kind == WindowKind::kUnlimited
+             ? std::nullopt
+             : std::optional(add_or_max(std::max(shape.size_ms, node.traits.delay_ms), 1));
+}
+
+// nullopt if any node has no bound.
+std::optional<std::int64_t> total_of(
+    const Plan& plan, const std::function<std::optional<std::int64_t>(NodeId)>& bound_of) {
   std::int64_t total = 0;
-  for (const PlanNode& node : plan.nodes) {
-    const std::optional<std::int64_t> own = lookback_of(node);
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    const std::optional<std::int64_t> own = bound_of(id);
     if (!own.has_value()) {
       return std::nullopt;
     }
@@ -44,38 +76,28 @@ std::optional<std::int64_t> total_lookback(const Plan& plan) {
   return total;
 }
 
-// A key ends with the start of its window. A session has its end before that.
-std::function<Timestamp(ByteView)> closing_time_of(const WindowShape& shape) {
-  return [shape](ByteView key) {
-    const std::size_t suffix = (shape.kind == WindowKind::kSession ? 2 : 1) * sizeof(Timestamp);
-    if (key.size() < suffix || shape.kind == WindowKind::kUnlimited) {
-      return kNoTimestamp;
-    }
-    const auto position = std::clamp<Timestamp>(
-        load_be<Timestamp>(key.substr(key.size() - suffix).data()), 0, kWindowTimeMax);
-    return shape.closes_at(position) - (shape.grace_ms > kWindowDurationMax ? shape.grace_ms : 0);
-  };
+bool forwards_cached_updates(const Plan& plan, NodeId id) {
+  return plan.nodes[id].op == Operator::kToStream && may_merge_updates(plan, id);
 }
 
-// Whether the sink writes the updates of a table as separate events.
-bool writes_table_updates(const Plan& plan, const PlanNode& sink) {
-  std::set<NodeId> seen;
-  for (std::vector<NodeId> open = sink.parents; !sink.output.writes_table && !open.empty();) {
-    const PlanNode& node = plan.nodes[open.back()];
-    const NodeId id = open.back();
-    const bool is_new = seen.insert(id).second;
-    open.pop_back();
-    if (node.op == Operator::kToStream && !plan.nodes[node.parents.front()].withholds_results()) {
-      return true;
-    }
-    if (is_new) {
-      std::ranges::copy(predecessors(plan, id, kAcrossTopics), std::back_inserter(open));
-    }
-  }
-  return false;
+// Whether something other than the table of an output topic takes such updates from the node.
+bool exposes_cached_updates(const Plan& plan, NodeId id) {
+  return forwards_cached_updates(plan, id) &&
+         any_node(plan, downstream(plan, id, kWithinTask), [](const PlanNode& node) {
+           return node.op != Operator::kToStream && node.op != Operator::kMapValues &&
+                  !node.output.writes_table;
+         });
 }
 
-std::string timing_cause_of(const Plan& plan, const PlanNode& node) {
+// Whether the sink writes those updates as separate events.
+bool writes_table_updates(const Plan& plan, NodeId sink) {
+  return !plan.nodes[sink].output.writes_table &&
+         std::ranges::any_of(upstream(plan, sink, kAcrossTopics),
+                             [&plan](NodeId id) { return forwards_cached_updates(plan, id); });
+}
+
+std::string timing_cause_of(const Plan& plan, NodeId id) {
+  const PlanNode& node = plan.nodes[id];
   if (node.lanes != nullptr) {
     return fmt::format("the handler of lanes '{}' is called again", node.name);
   }
@@ -89,8 +111,14 @@ std::string timing_cause_of(const Plan& plan, const PlanNode& node) {
     return fmt::format("processor {} may use the clock, or punctuate after each restart",
                        node.name);
   }
+  if (node.op == Operator::kRegroup && may_merge_updates(plan, id)) {
+    return fmt::format(
+        "a group after {} keeps a row once it has had a member, unless the record cache merges "
+        "its arrival and its departure",
+        node.name);
+  }
   const bool is_output = node.kind == NodeKind::kSink && !node.is_internal && !node.topics.empty();
-  if (is_output && writes_table_updates(plan, node)) {
+  if (is_output && writes_table_updates(plan, id)) {
     return fmt::format(
         "topic {} gets the intermediate updates of a table, which the record cache and "
         "pre_aggregate() merge until each commit",
@@ -102,8 +130,8 @@ std::string timing_cause_of(const Plan& plan, const PlanNode& node) {
 std::vector<std::string> timing_causes_of(const Plan& plan, const OrderPlan& order,
                                           const AppOptions& options) {
   std::vector<std::string> causes;
-  for (const PlanNode& node : plan.nodes) {
-    if (std::string cause = timing_cause_of(plan, node); !cause.empty()) {
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    if (std::string cause = timing_cause_of(plan, id); !cause.empty()) {
       causes.push_back(std::move(cause));
     }
   }
@@ -136,7 +164,10 @@ ReplayPlan plan_replay(const Topology& topology, const AppOptions& options) {
   const Plan& plan = staged.plan();
   const OrderPlan order = plan_order(plan);
   ReplayPlan replay;
-  replay.lookback_ms = total_lookback(plan);
+  replay.lookback_ms = total_of(plan, [&plan](NodeId id) { return lookback_of(plan.nodes[id]); });
+  if (order.unordered.empty()) {
+    replay.lookahead_ms = total_of(plan, [&plan](NodeId id) { return lookahead_of(plan, id); });
+  }
   replay.merges_by_time =
       order.is_needed() || std::ranges::any_of(plan.sub_topologies, [](const SubTopology& part) {
         return part.source_topics.size() > 1 && !part.stores.empty();
@@ -146,16 +177,15 @@ ReplayPlan plan_replay(const Topology& topology, const AppOptions& options) {
   for (const PlanStore& store : plan.all_stores()) {
     replay.stores[store.name] = {store.layout.key, store.layout.value, store.schema.kind};
   }
-  for (const PlanNode& node : plan.nodes) {
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    const PlanNode& node = plan.nodes[id];
     replay.has_lanes = replay.has_lanes || node.lanes != nullptr;
     if (node.lanes != nullptr && !node.lanes->state_serde.empty()) {
       replay.stores[node.name] = {node.lanes->session_layout, node.lanes->state_layout};
     }
-    if (const std::vector<WindowShapePtr> shapes =
-            node.output.writes_table ? output_windows(plan, node) : std::vector<WindowShapePtr>();
-        shapes.size() == 1 && node.layout.key.find("windowed<") != std::string::npos) {
-      replay.closing_times[node.topics.front()] = closing_time_of(*shapes.front());
-    }
+    replay.uses_cached_updates = replay.uses_cached_updates || exposes_cached_updates(plan, id);
+    replay.regroups_tables =
+        replay.regroups_tables || (node.op == Operator::kRegroup && may_merge_updates(plan, id));
   }
   return replay;
 }

@@ -193,15 +193,14 @@ class Comparisons(ShopCase):
         alerts = [f"{'added' if sale['cents'] < 0 else 'missing'}\talerts\t{sale['shop']}\t{sale['at'][:-1]}.000Z\t"
                   + (f"-\t{sale['cents']}" if sale["cents"] < 0 else f"{sale['cents']}\t-")
                   for sale in self.rows if not -90 <= sale["cents"] <= 990]
-        closed = [sale for sale in self.rows if sale["at"] < iso(6 * 3600)]  # the last sale is at 14:09
-        return (alerts + changes("hours", hours(closed, True), hours(closed))
+        return (alerts + changes("hours", hours(self.rows, True), hours(self.rows))
                 + changes("totals", totals(self.rows, True), totals(self.rows)))
 
     def test_exactly_the_changed_results_up_to_the_committed_offsets(self):
         self.load("bug", self.rows, "--until-end")
         self.load("bug", sales(600, 200))
         self.assertEqual(self.lines("bug", "--replay", "--compare"), [])
-        self.assertRegex(self.stderr, r"equal, 0 changed, 0 added, 0 missing; left out [1-5] of open .* progress\n")
+        self.assertRegex(self.stderr, r"equal, 0 changed, 0 added, 0 missing\n")
         self.assertEqual(self.lines("fixed", "--replay", "--compare", code=1), self.differences())
         last = json.loads(self.lines("fixed", "--replay", "--compare", "-o", "json", code=1)[-1])
         self.assertEqual((last["difference"], last["topic"], last["key"], last["stored"], last["replayed"]),
@@ -315,6 +314,19 @@ class Deployments(ShopCase):
                          [f"{shop}\t{cents}" for shop, (cents, _) in sorted(totals(self.rows).items())])
         self.assert_fails(2, "--speed needs event times", program="count_words",
                           arguments=("--load", "-", "--speed", "2"))
+
+    def test_a_paced_load_keeps_time_order_across_partitions(self):
+        rows = [{"room": f"room {i % 7}", "celsius": i % 30, "at": iso(900 * i)} for i in range(2000)]
+        self.run_program("temperatures", "--load", self.file(rows), "--key", "room", "--partitions", "4",
+                         "--speed", "3000000", "--finish")
+        self.assertNotIn("late", self.stderr)
+        stored = self.lines("weir", "consume", "hourly-maxima")
+        self.assertEqual(len(stored), len({(row["room"], hour_of(row)) for row in rows}))
+
+    def test_the_advice_after_a_change_of_input_names_an_option_of_the_program(self):
+        self.load("fixed", self.rows, "--until-end")
+        self.load("fixed", sales(100, 10), "--topic", "sales=archive", "--until-end")
+        self.assertIn("choose another --application-id and rename the outputs with --topic", self.stderr)
 
 
 class Resets(ShopCase):

@@ -1,7 +1,5 @@
 #include "apps/lib/main/file_plan.h"
 
-#include "apps/lib/main/ordered_run.h"
-
 #include <algorithm>
 #include <ranges>
 #include <utility>
@@ -9,7 +7,7 @@
 namespace weir::main_program {
 namespace {
 
-// The time of each task ends at its own last record, which shows in a run that is cut short, and in a
+// The time of each task ends at its own last record, which shows in its stores, and in a
 // record that gets that time for its own.
 void divide_by_key(FilePlan& plan, const std::string& input, const Selection& selection) {
   std::optional<internal::KeyedInput> keyed =
@@ -17,7 +15,6 @@ void divide_by_key(FilePlan& plan, const std::string& input, const Selection& se
   if (!keyed.has_value() || !selection.store.empty() ||
       error_policies_of(plan.trial.options).invalid_timestamp ==
           InvalidTimestamp::kUsePartitionTime ||
-      needs_time_cut(plan.trial, selection) ||
       !internal::user_topics(internal::with_packed_rows(keyed->topology, input))
            .inputs.at(input)
            .has_packed_rows) {

@@ -16,8 +16,9 @@ constexpr std::chrono::seconds kHistoryWaitMax(120);
 // Reads the ranges of a HistoryLog from the other log.
 class HistorySource final : public RecordSource {
  public:
-  HistorySource(TransientTopics& topics, std::unique_ptr<RecordSource> stored)
-      : topics_(topics), stored_(std::move(stored)) {}
+  HistorySource(TransientTopics& topics, const HistoryLog::HiddenRecords& hidden,
+                std::unique_ptr<RecordSource> stored)
+      : topics_(topics), hidden_(hidden), stored_(std::move(stored)) {}
 
   Status assign(std::vector<TopicPartition> partitions) override {
     inputs_.clear();
@@ -109,6 +110,11 @@ class HistorySource final : public RecordSource {
         std::erase_if(block.records,
                       [&](const RecordView& record) { return record.offset >= input.end; });
       }
+      if (const auto hidden = hidden_.find(input.partition); hidden != hidden_.end()) {
+        std::erase_if(block.records, [&](const RecordView& record) {
+          return hidden->second.contains(record.offset);
+        });
+      }
       if (input.position < input.end) {
         block.high_watermark = block.last_stable_offset = input.end;
         input.position = block.next_offset;
@@ -122,6 +128,7 @@ class HistorySource final : public RecordSource {
   }
 
   TransientTopics& topics_;
+  const HistoryLog::HiddenRecords& hidden_;
   const std::unique_ptr<RecordSource> stored_;
   std::shared_ptr<const OffsetRanges> ranges_;  // those that the inputs have; null before a poll
   std::vector<Input> inputs_;
@@ -206,7 +213,8 @@ Result<std::unique_ptr<RecordSource>> HistoryLog::make_source(const SourceOption
   SourceOptions committed = options;
   committed.read_committed = true;
   WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> stored, stored_.make_source(committed));
-  return std::unique_ptr<RecordSource>(std::make_unique<HistorySource>(topics_, std::move(stored)));
+  return std::unique_ptr<RecordSource>(
+      std::make_unique<HistorySource>(topics_, hidden_, std::move(stored)));
 }
 
 Result<std::unique_ptr<RecordSink>> HistoryLog::make_sink(const SinkOptions& /*options*/) {
@@ -218,12 +226,12 @@ Result<std::unique_ptr<Group>> HistoryLog::make_group(const std::string& /*group
 }
 
 Status scan_partition(Backend& log, const TopicPartition& partition,
-                      const std::function<Status(const RecordView&)>& visit) {
+                      const std::function<Status(const RecordView&)>& visit, Offset from) {
   WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets(partition));
   WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSource> source,
                   log.make_source({.read_committed = true}));
   WEIR_TRY(source->assign({partition}));
-  WEIR_TRY(source->seek(0, offsets.log_start));
+  WEIR_TRY(source->seek(0, std::max(from, offsets.log_start)));
   while (source->position(0) < offsets.last_stable) {
     WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks,
                     cli::poll_before(*source, 0, offsets.last_stable));

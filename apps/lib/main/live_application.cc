@@ -1,9 +1,11 @@
 #include "apps/lib/main/live_application.h"
 
+#include <weir/operators/internal/finished_input.h>
 #include <weir/runtime/internal/pause.h>
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 namespace weir::main_program {
@@ -94,6 +96,12 @@ Offset LiveApplication::lowest(const Commits& commits, const TopicPartition& par
                                   : Offset(0));
   }
   return offset;
+}
+
+Result<bool> LiveApplication::has_finished() const {
+  const auto topics = std::views::keys(readers_);
+  return internal::has_finished_input(log_->admin(), plan_.application_id,
+                                      {topics.begin(), topics.end()});
 }
 
 Result<HistoryLog::EndOf> LiveApplication::committed_ends() const {

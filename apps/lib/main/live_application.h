@@ -24,6 +24,8 @@ class LiveApplication {
   std::set<std::string> outputs() const;
   bool has_lanes() const { return !plan_.lanes.empty(); }
 
+  // Whether its tasks have closed their windows at the end of the input, and processed nothing since.
+  Result<bool> has_finished() const;
   // Up to where all its readers have committed each input. An input that it does not read has no end.
   Result<HistoryLog::EndOf> committed_ends() const;
   // The same for the input whose results may be stored by now. At-least-once output precedes its commit.

@@ -1,6 +1,8 @@
 #include "apps/lib/main/ordered_run.h"
 
+#include "apps/cli/output.h"
 #include "apps/lib/main/row_fields.h"
+#include "apps/lib/main/time_cut.h"
 
 #include <weir/operators/internal/replay_plan.h>
 #include <weir/runtime/logger.h>
@@ -15,13 +17,6 @@
 
 namespace weir::main_program {
 namespace {
-
-bool needs_whole_run(const Trial& trial, const Selection& selection) {
-  const auto outputs = std::views::values(trial.topics.outputs);
-  return selection.store.empty() &&
-         (!needs_time_cut(trial, selection) || trial.topics.chosen_outputs.has_value() ||
-          !std::ranges::all_of(outputs, is_shown_as_of_end));
-}
 
 // The time of a window, session or version becomes a part of its key, as in an output topic.
 Result<OrderedOutput> read_store(const TransientRun& run, const std::string& name) {
@@ -70,6 +65,146 @@ Status read_outputs(TransientRun& run, const TimeRange& times, OrderedRun& resul
   return {};
 }
 
+// Feeds a run in stages: to the start of the range, to its end, and as far as its results need.
+class SelectedRun {
+ public:
+  SelectedRun(TransientRun& run, const Selection& selection, HistoryLog* inputs,
+              const cli::Notices& notices)
+      : run_(run), selection_(selection), inputs_(inputs), notices_(notices) {}
+
+  Result<OrderedRun> run() {
+    OrderedRun results{.selection = selection_};
+    WEIR_TRY(find_stages());
+    warn_of_lanes();
+    WEIR_TRY(run_to_end_of_range());
+    if (shows_store()) {
+      WEIR_TRY_ASSIGN(OrderedOutput rows, read_store(run_, selection_.store));
+      results.outputs.emplace(selection_.store, std::move(rows));
+    }
+    if (Status rest = needs_rest() ? run_rest() : Status(); !rest.ok()) {
+      WEIR_TRY(end_.has_value() && end_->omits_records() ? Status() : Status(rest));
+      results.failure = std::move(rest).error().with_context(
+          "the results may be incomplete, because the run failed after the end of the range");
+    } else {
+      WEIR_TRY_ASSIGN(results.losses, run_.stop());
+    }
+    WEIR_TRY(shows_store() ? Status() : read_outputs(run_, times_, results));
+    return results;
+  }
+
+ private:
+  bool shows_store() const { return !selection_.store.empty(); }
+  bool shows_state() const {
+    return shows_store() ||
+           std::ranges::any_of(std::views::values(trial_.topics.outputs), is_shown_as_of_end);
+  }
+  // Whether input beyond the range can add to what is shown.
+  bool needs_rest() const {
+    return !shows_store() &&
+           (!times_.has_end() || !shows_state() || trial_.topics.chosen_outputs.has_value() ||
+            !std::ranges::all_of(std::views::values(trial_.topics.outputs), is_shown_as_of_end));
+  }
+
+  Status find_stages() {
+    const bool flushes_at_start = times_.has_start() && plan_.uses_cached_updates;
+    if (!times_.has_end() && !flushes_at_start) {
+      return {};
+    }
+    const std::int64_t lookahead_ms = needs_rest() ? plan_.lookahead_ms.value_or(INT64_MAX) : 0;
+    horizon_time_ = times_.to > INT64_MAX - lookahead_ms ? INT64_MAX : times_.to + lookahead_ms;
+    const Timestamp start = flushes_at_start ? times_.from : times_.to;
+    WEIR_TRY_ASSIGN(const auto cuts, find({start, times_.to, horizon_time_}));
+    start_ = flushes_at_start ? std::optional(cuts.at(start)) : std::nullopt;
+    if (!times_.has_end()) {
+      return {};
+    }
+    end_ = cuts.at(times_.to);
+    horizon_ = cuts.at(horizon_time_);
+    if (needs_rest() && horizon_.complete_after >= horizon_time_) {
+      horizon_time_ = horizon_.complete_after + 1;
+      WEIR_TRY_ASSIGN(const auto later, find({horizon_time_}));
+      horizon_ = later.begin()->second;
+    }
+    // Event time does not advance beyond the clock, and a growth can hold an earlier record back
+    // behind the later ones of another partition.
+    horizon_.apply(*inputs_);
+    if (needs_rest() && (horizon_time_ > system_clock().now() || !has_all_before(horizon_))) {
+      horizon_ = {};
+      inputs_->limit();
+    }
+    return trial_.options.deserialization_exception_handler == "fail"
+               ? hide_unreadable_from(*inputs_, times_.to, *end_, trial_.topics, trial_.serdes(),
+                                      notices_)
+               : Status();
+  }
+
+  Result<std::map<Timestamp, TimeCut>> find(const std::set<Timestamp>& times) const {
+    return find_cuts(*inputs_, times, trial_.topics, trial_.serdes());
+  }
+
+  bool has_all_before(const TimeCut& cut) const {
+    const std::shared_ptr<const OffsetRanges> ranges = inputs_->admin().ranges();
+    return std::ranges::all_of(cut.partitions, [&ranges](const auto& one) {
+      return ranges->at(one.first).end >= one.second.after_earlier;
+    });
+  }
+
+  void warn_of_lanes() const {
+    const bool passes_end = needs_rest() && end_.has_value() && end_->omits_records();
+    if (trial_.topics.has_lanes && (times_.has_start() || passes_end)) {
+      notices_.warn(
+          "the handlers of lanes are also called for the records outside the range, on which its "
+          "results can depend; to avoid their effects, remove those records from the input");
+    }
+  }
+
+  // Each stage ends with a commit, so no cache merges an update of the range with another.
+  Status run_to_end_of_range() {
+    if (start_.has_value()) {
+      start_->apply(*inputs_);
+      WEIR_TRY(run_.start());
+      WEIR_TRY(run_.drain());
+    }
+    const std::uint64_t omitted = end_.has_value() ? end_->apply(*inputs_) : 0;
+    if (omitted > 0 && shows_state()) {
+      notices_.warn(
+          fmt::format("tables and stores as of {} lack {} with an earlier time that arrived after "
+                      "later ones, as they did in a live run at that time",
+                      event_time_text(times_.to), cli::count_with_noun(omitted, "record")));
+    }
+    WEIR_TRY(start_.has_value() ? Status() : run_.start());
+    if (!end_.has_value()) {
+      return shows_store() ? run_.drain() : Status();
+    }
+    WEIR_TRY(shows_state() || plan_.uses_cached_updates ? run_.advance(times_.to) : run_.drain());
+    return run_.mark_outputs();
+  }
+
+  // Closing all windows at the horizon would pass incomplete ones to the program's functions.
+  Status run_rest() {
+    if (horizon_.omits_records()) {
+      horizon_.apply(*inputs_);
+      return run_.advance(horizon_time_);
+    }
+    if (inputs_ != nullptr) {
+      inputs_->limit();
+    }
+    return run_.finish();
+  }
+
+  TransientRun& run_;
+  const Selection& selection_;
+  HistoryLog* const inputs_;
+  const cli::Notices& notices_;
+  const Trial& trial_ = run_.trial();
+  const TimeRange times_ = selection_.times;
+  const internal::ReplayPlan plan_ = internal::plan_replay(trial_.topology, trial_.options);
+  std::optional<TimeCut> start_;
+  std::optional<TimeCut> end_;
+  TimeCut horizon_;  // no later input adds to the range
+  Timestamp horizon_time_ = INT64_MAX;
+};
+
 }  // namespace
 
 bool is_shown_as_of_end(const internal::UserTopic& output) {
@@ -97,35 +232,17 @@ Status check_selection(const Trial& trial, const Selection& selection) {
                            fmt::join(std::views::keys(plan.stores), ", ")));
 }
 
-bool needs_time_cut(const Trial& trial, const Selection& selection) {
-  return selection.times.has_end() &&
-         (!selection.store.empty() ||
-          std::ranges::any_of(std::views::values(trial.topics.outputs), is_shown_as_of_end));
+bool needs_time_cut(const Selection& selection) {
+  return selection.times.has_start() || selection.times.has_end();
 }
 
-Result<OrderedRun> run_selection(TransientRun& run, const Selection& selection,
-                                 const std::function<void()>& add_rest) {
-  const bool has_cut = needs_time_cut(run.trial(), selection);
-  const bool shows_store = !selection.store.empty();
-  OrderedRun results{.selection = selection};
-  WEIR_TRY(run.start());
-  WEIR_TRY(has_cut || shows_store ? run.drain() : Status());
-  if (shows_store) {
-    WEIR_TRY_ASSIGN(OrderedOutput rows, read_store(run, selection.store));
-    results.outputs.emplace(selection.store, std::move(rows));
-  }
-  if (needs_whole_run(run.trial(), selection)) {
-    if (has_cut) {
-      add_rest();
-    }
-    WEIR_TRY(run.finish());
-  }
-  WEIR_TRY_ASSIGN(results.losses, run.stop());
-  WEIR_TRY(shows_store ? Status() : read_outputs(run, selection.times, results));
-  return results;
+Result<OrderedRun> run_selection(TransientRun& run, const Selection& selection, HistoryLog* inputs,
+                                 const cli::Notices& notices) {
+  return SelectedRun(run, selection, inputs, notices).run();
 }
 
 Result<FileRun> collect_run(OrderedRun run) {
+  WEIR_TRY(std::move(run.failure));
   FileRun results;
   results.dropped = std::move(run.losses.dropped);
   results.unfired_timers = std::move(run.losses.unfired_timers);

@@ -60,16 +60,14 @@ class TableJudge final : public Judge {
   }
 
   void settle() override {
-    const auto [stored, replayed, pending] = std::exchange(rows_, {});
+    const auto [stored, replayed, pending, uncached] = std::exchange(rows_, {});
     const bool is_pending = std::exchange(is_pending_, false);
     if (!std::exchange(is_selected_, false) || (!stored && !replayed && !is_pending)) {
       return;
     }
-    const bool agree = have_same_value(stored, replayed);
-    if (!is_pending && replayed && rules().is_open && rules().is_open(key_.value_or(""))) {
-      ++counts().pending;
-      counts().differ_so_far += agree ? 0 : 1;
-    } else if (is_pending ? stored && have_same_value(stored, pending) : agree) {
+    const bool agree = have_same_value(stored, replayed) ||
+                       (rules().has_uncached_rows && have_same_value(stored, uncached));
+    if (is_pending ? stored && have_same_value(stored, pending) : agree) {
       ++counts().equal;
     } else if (is_pending &&
                (agree || have_same_value(stored, pending) || rules().has_input_in_progress)) {
@@ -88,7 +86,7 @@ class TableJudge final : public Judge {
   }
 
   std::optional<std::string> key_;
-  std::array<Row, 3> rows_;  // by side
+  std::array<Row, 4> rows_;  // by side
   bool is_selected_ = false;
   bool is_pending_ = false;  // also if the pending row is a tombstone
 };
@@ -152,15 +150,7 @@ class StreamJudge final : public Judge {
       return first;
     };
     while (!stored_.empty() || !replayed_.empty()) {
-      const bool is_pending = replayed_.empty() && !pending_.empty();
-      const Difference difference{take_first(stored_),
-                                  take_first(is_pending ? pending_ : replayed_)};
-      if (is_pending && rules().has_input_in_progress) {
-        ++counts().pending;
-        ++counts().undecided;
-      } else {
-        report(difference);
-      }
+      report({take_first(stored_), take_first(replayed_.empty() ? pending_ : replayed_)});
     }
     counts().pending += pending_.size();
     pending_.clear();
@@ -180,6 +170,50 @@ void append_nullable_rank(std::string& rank, const NullableBytes& field) {
 }  // namespace
 
 Status OutputComparison::add(const RecordView& record, Side side) {
+  if (!is_compacted_) {
+    return add_result(record, side);
+  }
+  std::string rank;
+  append_nullable_rank(rank, record.key);
+  append_unsigned(rank += side == Side::kStored ? '0' : '1', ~added_++);
+  return by_key_.add(rank, encode_result(record) + static_cast<char>(side));
+}
+
+// Compaction keeps the newest results of a key: at least one, unless that is a tombstone.
+Status OutputComparison::leave_out_compacted(std::uint64_t count_max, ComparisonCounts& counts) {
+  std::optional<std::optional<std::string>> key;
+  std::uint64_t stored = 0;  // of that key, less the replayed ones so far
+  bool is_replaced = false;  // a newer result of that key has been written
+  Status added;
+  WEIR_TRY(by_key_.drain([&](ByteView row) {
+    const FileRun::Output record = decode_result(row);
+    auto side = static_cast<Side>(row.back());
+    if (!key.has_value() || *key != record.key) {
+      key.emplace(record.key);
+      stored = 0;
+      is_replaced = false;
+    }
+    is_replaced = is_replaced || side == Side::kStored || !record.value.has_value();
+    if (side == Side::kStored) {
+      ++stored;
+    } else if (stored > 0) {
+      --stored;
+    } else if (side == Side::kReplayed && is_replaced && count_max > 0) {
+      --count_max;
+      side = Side::kPending;
+      counts.has_compacted = true;
+    }
+    const auto view = [](const std::optional<std::string>& bytes) {
+      return bytes.has_value() ? NullableBytes(*bytes) : NullableBytes();
+    };
+    added =
+        add_result({view(record.key), view(record.value), kNoOffset, record.timestamp, {}}, side);
+    return added.ok();
+  }));
+  return added;
+}
+
+Status OutputComparison::add_result(const RecordView& record, Side side) {
   std::string rank = result_rank(topic_, record);
   append_nullable_rank(rank, record.key);
   if (!topic_.is_table) {
@@ -191,6 +225,7 @@ Status OutputComparison::add(const RecordView& record, Side side) {
 }
 
 Status OutputComparison::drain(const Rules& rules, const Visitor& visit, ComparisonCounts& counts) {
+  WEIR_TRY(leave_out_compacted(rules.compacted_max, counts));
   TableJudge table(rules, visit, counts);
   StreamJudge stream(rules, visit, counts);
   Judge& judge = topic_.is_table ? static_cast<Judge&>(table) : stream;

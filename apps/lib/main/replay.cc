@@ -1,7 +1,6 @@
 #include "apps/lib/main/replay.h"
 
 #include "apps/lib/main/history_gaps.h"
-#include "apps/lib/main/time_cut.h"
 #include "apps/lib/main/trial_registry.h"
 
 #include <weir/log/internal/topic_overlay.h>
@@ -50,6 +49,13 @@ Result<std::unique_ptr<Replay>> Replay::prepare(const std::string& directory,
                                               std::move(options)));
   WEIR_TRY(check_selection(trial, request.selection));
   return std::unique_ptr<Replay>(new Replay(std::move(trial), std::move(plan), std::move(request)));
+}
+
+std::unique_ptr<Replay> Replay::without_cache() const {
+  Trial trial = trial_;
+  trial.options.state_dir += "-uncached";
+  trial.options.statestore_cache_max_bytes = 0;
+  return std::unique_ptr<Replay>(new Replay(std::move(trial), plan_, request_));
 }
 
 Status Replay::open(Backend& stored, const cli::Notices& notices) {
@@ -142,11 +148,7 @@ void Replay::report_progress(const App& app) {
 }
 
 Result<OrderedRun> Replay::show_selection(const cli::Notices& notices) {
-  const Selection& selection = request_.selection;
-  if (needs_time_cut(trial_, selection)) {
-    WEIR_TRY(cut_at_time(*history_, selection.times.to, trial_.topics, trial_.serdes(), notices));
-  }
-  return run_selection(*run_, selection, [this] { history_->limit(); });
+  return run_selection(*run_, request_.selection, history_.get(), notices);
 }
 
 }  // namespace main_program

@@ -33,6 +33,9 @@ class Replay {
                                                  const Topology& topology, AppOptions options,
                                                  ReplayRequest request);
 
+  // The same replay, not yet open, whose tables forward every update.
+  std::unique_ptr<Replay> without_cache() const;
+
   const Trial& trial() const { return trial_; }
   const internal::ReplayPlan& plan() const { return plan_; }
   const Selection& selection() const { return request_.selection; }

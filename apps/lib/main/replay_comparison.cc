@@ -15,25 +15,28 @@
 namespace weir::main_program {
 namespace {
 
-// Returns what the topic lacks, or an empty text.
-Result<std::string> read_stored_output(Backend& log, const std::string& name,
-                                       const SerdeEnvironment& serdes, bool awaits_transactions,
-                                       OutputComparison& comparison) {
-  const Result<TopicDescription> topic = log.admin().describe_topic(name);
-  if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {
-    return fmt::format("topic {} does not exist", name);
+// Offsets or records of a topic.
+struct TopicExtent {
+  std::int64_t all = 0;
+  std::int64_t at_zero = 0;
+};
+
+Result<TopicExtent> count_offsets(Backend& log, const TopicDescription& topic) {
+  TopicExtent extent;
+  for (std::int32_t i = 0; i < topic.partitions; ++i) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets offsets,
+                    log.admin().offsets({topic.name, PartitionId(i)}));
+    extent.all += offsets.last_stable.value() - offsets.log_start.value();
+    extent.at_zero += offsets.last_stable > Offset(0) ? 1 : 0;
   }
-  WEIR_TRY(topic.status());
-  PlainRecords plain(name, comparison.topic(), serdes);
-  WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(log, name));
-  WEIR_TRY(reader->update_to_end(
-      [&](const RecordView& stored) -> Status {
-        WEIR_TRY_ASSIGN(const RecordView record, plain.convert(stored));
-        return comparison.add(record, OutputComparison::Side::kStored);
-      },
-      awaits_transactions ? &PartitionOffsets::high_watermark : &PartitionOffsets::last_stable));
-  for (std::int32_t i = 0; i < topic->partitions; ++i) {
-    const TopicPartition partition{name, PartitionId(i)};
+  return extent;
+}
+
+// Returns what the topic lacks, or an empty text.
+Result<std::string> find_gap(Backend& log, const TopicDescription& topic,
+                             bool awaits_transactions) {
+  for (std::int32_t i = 0; i < topic.partitions; ++i) {
+    const TopicPartition partition{topic.name, PartitionId(i)};
     WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets(partition));
     if (offsets.log_start > Offset(0)) {
       return fmt::format(
@@ -46,6 +49,11 @@ Result<std::string> read_stored_output(Backend& log, const std::string& name,
     }
   }
   return std::string();
+}
+
+bool is_compacted(const TopicDescription& topic) {
+  const auto policy = topic.config.find("cleanup.policy");
+  return policy != topic.config.end() && policy->second.find("compact") != std::string::npos;
 }
 
 bool have_same_ends(const OffsetRanges& a, const OffsetRanges& b) {
@@ -65,6 +73,7 @@ class Comparer {
       notices.warn("the topics that the program chooses by record are not compared");
     }
     WEIR_TRY_ASSIGN(const HistoryLog::EndOf committed, live_.committed_ends());
+    WEIR_TRY_ASSIGN(const bool has_finished, live_.has_finished());
     WEIR_TRY(await_later_stages(notices));
     WEIR_TRY(read_stored(notices));
     WEIR_TRY_ASSIGN(const HistoryLog::EndOf begun,
@@ -77,16 +86,13 @@ class Comparer {
       result_.other_causes.push_back(fmt::format(
           "the application has not passed the growth that added {}", partition.to_string()));
     }
-    const std::shared_ptr<const OffsetRanges> all = replay_.history().admin().ranges();
-    WEIR_TRY(limit_to(committed));
-    TransientRun& run = replay_.run();
-    WEIR_TRY(run.start());
-    WEIR_TRY(run.drain());
-    set_rules(run.app(), !have_same_ends(*all, *replay_.history().admin().ranges()));
-    replay_.history().limit(last);
-    WEIR_TRY(run.finish());
-    WEIR_TRY_ASSIGN(result_.losses, run.stop());
-    WEIR_TRY(read_replayed(run));
+    WEIR_TRY_ASSIGN(result_.losses,
+                    replay(replay_, {committed, last, has_finished}, Side::kReplayed));
+    if (needs_uncached_rows()) {
+      const std::unique_ptr<Replay> uncached = replay_.without_cache();
+      WEIR_TRY(uncached->open(log_, cli::Notices([](const std::string& /*repeated*/) {})));
+      WEIR_TRY(replay(*uncached, {committed, last, has_finished}, Side::kUncached).status());
+    }
     add_timing_causes();
     std::ranges::copy_if(live_.outputs(), std::back_inserter(result_.dropped_outputs),
                          [this](const std::string& name) {
@@ -98,6 +104,14 @@ class Comparer {
   }
 
  private:
+  using Side = OutputComparison::Side;
+  // How far the live application has come.
+  struct Progress {
+    const HistoryLog::EndOf& committed;
+    const HistoryLog::EndOf& begun;
+    bool has_finished = false;
+  };
+
   // Until then, the stored results are not those of any offsets.
   Status await_later_stages(const cli::Notices& notices) const {
     WEIR_TRY_ASSIGN(std::string behind, live_.await_later_stages(std::chrono::seconds(3)));
@@ -126,55 +140,98 @@ class Comparer {
         notices.warn(fmt::format(
             "topic {} is a table, so its last rows are compared, whatever --to-time says", name));
       }
-      OutputComparison& records =
-          result_.outputs.try_emplace(name, OutputComparison(topic)).first->second.records;
-      WEIR_TRY_ASSIGN(std::string gap,
-                      read_stored_output(log_, name, trial.serdes(), live_.is_running(), records));
-      if (!gap.empty()) {
-        result_.other_causes.push_back(std::move(gap));
-      }
+      WEIR_TRY(read_stored_topic(name, topic));
     }
     return {};
   }
 
-  // Tasks commit independently, so their offsets can be far apart in time.
-  Status limit_to(const HistoryLog::EndOf& ends) {
-    if (replay_.plan().merges_by_time) {
-      return cut_merge_before(replay_.history(), ends, replay_.trial().topics,
-                              replay_.trial().serdes());
+  Status read_stored_topic(const std::string& name, const internal::UserTopic& output) {
+    const Result<TopicDescription> topic = log_.admin().describe_topic(name);
+    const bool compacts = topic.ok() && is_compacted(*topic);
+    ReplayComparison::Output& compared =
+        result_.outputs.try_emplace(name, OutputComparison(output, compacts)).first->second;
+    const TimeRange times = replay_.selection().times;
+    compared.rules.times = is_shown_as_of_end(output) ? TimeRange{times.from} : times;
+    if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {
+      result_.other_causes.push_back(fmt::format("topic {} does not exist", name));
+      return {};
     }
-    replay_.history().limit(ends);
+    WEIR_TRY(topic.status());
+    const SerdeEnvironment serdes = replay_.trial().serdes();
+    PlainRecords plain(name, output, serdes);
+    WEIR_TRY_ASSIGN(const TopicExtent before, count_offsets(log_, *topic));
+    TopicExtent records;
+    WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(log_, name));
+    WEIR_TRY(reader->update_to_end(
+        [&](const RecordView& stored) -> Status {
+          ++records.all;
+          records.at_zero += stored.offset == Offset(0) ? 1 : 0;
+          WEIR_TRY_ASSIGN(const RecordView record, plain.convert(stored));
+          return compared.records.add(record, Side::kStored);
+        },
+        live_.is_running() ? &PartitionOffsets::high_watermark : &PartitionOffsets::last_stable));
+    WEIR_TRY_ASSIGN(const TopicExtent after, count_offsets(log_, *topic));
+    if (compacts && !output.is_table && after.all > records.all) {
+      // A transaction marker also takes an offset, but only one, and after a record.
+      if (records.at_zero < before.at_zero || before.all > 2 * records.all ||
+          replay_.plan().may_repeat_output) {
+        compared.rules.compacted_max = static_cast<std::uint64_t>(after.all - records.all);
+      }
+      result_.other_causes.push_back(
+          fmt::format("topic {} is compacted, so it may lack the older results of a key", name));
+    }
+    // Without compaction, only transactions leave offsets that have no committed record.
+    const bool is_transactional = (!compacts && before.all > records.all) ||
+                                  replay_.trial().options.processing_guarantee == "exactly_once_v2";
+    compared.rules.ignores_repeats =
+        !is_transactional && (live_.has_lanes() || replay_.plan().may_repeat_output);
+    WEIR_TRY_ASSIGN(std::string gap, find_gap(log_, *topic, live_.is_running()));
+    if (!gap.empty()) {
+      result_.other_causes.push_back(std::move(gap));
+    }
     return {};
   }
 
-  void set_rules(const App& app, bool has_input_in_progress) {
-    Timestamp time = kNoTimestamp;
-    for (const TaskTime& task : app.task_times()) {
-      time = std::max(time, task.event_time);
-    }
-    const internal::ReplayPlan& plan = replay_.plan();
-    for (auto& [name, output] : result_.outputs) {
-      const TimeRange times = replay_.selection().times;
-      output.rules = {is_shown_as_of_end(output.records.topic()) ? TimeRange{times.from} : times,
-                      live_.has_lanes() || plan.may_repeat_output, has_input_in_progress};
-      if (const auto closing = plan.closing_times.find(name); closing != plan.closing_times.end()) {
-        output.rules.is_open = [closes_at = closing->second, time](ByteView key) {
-          return closes_at(key) > time;
-        };
-      }
-    }
+  // A live run lies between one that merges all updates of a table and one that merges none.
+  bool needs_uncached_rows() const {
+    return (replay_.plan().regroups_tables || replay_.plan().uses_cached_updates) &&
+           std::ranges::any_of(result_.outputs, [](const auto& output) {
+             return output.second.records.topic().is_table;
+           });
   }
 
-  Status read_replayed(TransientRun& run) {
+  Result<RunLosses> replay(Replay& job, const Progress& live, Side side) {
+    HistoryLog& history = job.history();
+    history.limit(live.begun);
+    const std::shared_ptr<const OffsetRanges> all = history.admin().ranges();
+    if (job.plan()
+            .merges_by_time) {  // tasks commit independently, so they can be far apart in time
+      WEIR_TRY(cut_merge_before(history, live.committed, job.trial().topics, job.trial().serdes()));
+    } else {
+      history.limit(live.committed);
+    }
+    const bool has_input_in_progress = !have_same_ends(*all, *history.admin().ranges());
+    TransientRun& run = job.run();
+    WEIR_TRY(run.start());
+    if (has_input_in_progress || !live.has_finished) {
+      WEIR_TRY(run.drain());
+      WEIR_TRY(run.mark_outputs());
+    }
+    history.limit(live.begun);
+    WEIR_TRY(run.finish());
+    WEIR_TRY_ASSIGN(RunLosses losses, run.stop());
     for (auto& [name, output] : result_.outputs) {
+      output.rules.has_input_in_progress = has_input_in_progress;
+      output.rules.has_uncached_rows = side == Side::kUncached;
       OutputComparison& records = output.records;
-      WEIR_TRY(run.read_output(
-          name, records.topic(), [&records](const RecordView& record, bool is_late) {
-            return records.add(record, is_late ? OutputComparison::Side::kPending
-                                               : OutputComparison::Side::kReplayed);
-          }));
+      if (side == Side::kReplayed || records.topic().is_table) {
+        WEIR_TRY(
+            run.read_output(name, records.topic(), [&](const RecordView& record, bool is_late) {
+              return records.add(record, is_late ? Side::kPending : side);
+            }));
+      }
     }
-    return {};
+    return losses;
   }
 
   void add_timing_causes() {

@@ -72,8 +72,8 @@ void add_replay_options(CLI::App& app, ReplayFlags& flags, cli::StreamOptions& o
       ->type_name("NAME")
       ->excludes("--from-time");
   app.add_flag("--compare", flags.compares,
-               "Print how the replay's results differ from the stored output topics; exit with 0 "
-               "only if they do not")
+               "Print how the replay's results differ from the stored output topics, without those "
+               "that the application still withholds; exit with 0 only if they do not")
       ->needs(replay)
       ->excludes("--from-dir", "--print-store", "--allow-loss");
   app.add_flag("--run-lanes", flags.runs_lanes,

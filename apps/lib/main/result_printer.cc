@@ -111,8 +111,11 @@ std::string summary_of(const ComparisonCounts& counts) {
   };
   return fmt::format("{} equal, {} changed, {} added, {} missing", counts.equal, counts.changed,
                      counts.added, counts.missing) +
-         clause(counts.pending, "; left out ", " of open windows or of input in progress") +
-         clause(counts.differ_so_far + counts.undecided, ", of which ", " differ so far") +
+         clause(counts.pending, "; left out ",
+                counts.has_compacted
+                    ? " that are compacted, of open windows or of input in progress"
+                    : " of open windows or of input in progress") +
+         clause(counts.undecided, ", of which ", " differ so far") +
          clause(counts.repeated, "; left out ", " that were stored more than once");
 }
 
@@ -195,6 +198,7 @@ Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) cons
   }
   WEIR_TRY(files_.prints_csv ? print_csv_results(run, forms, files_.csv_text)
                              : print_results(run, forms, common_.format));
+  WEIR_TRY(Status(run.failure));
   if (const std::string range = range_text(run.selection.times);
       !range.empty() &&
       std::ranges::none_of(std::views::values(run.outputs), &OrderedOutput::has_visited)) {

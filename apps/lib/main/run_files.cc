@@ -2,7 +2,6 @@
 
 #include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/replay.h"
-#include "apps/lib/main/time_cut.h"
 
 #include <weir/log/internal/topic_overlay.h>
 #include <weir/runtime/internal/temporary_directory.h>
@@ -51,6 +50,9 @@ class FileJob {
     Result<OrderedRun> results = process(trial_, selection);
     if (!results.ok()) {
       return locate(std::move(results).error());
+    }
+    if (!results->failure.ok()) {
+      results->failure = locate(std::move(results->failure).error());
     }
     if (input_.skipped() > 0) {
       results->losses.dropped["deserialization"] += input_.skipped();
@@ -125,15 +127,14 @@ class FileJob {
   Result<OrderedRun> process(Trial trial, const Selection& selection) {
     std::unique_ptr<HistoryLog> history;
     std::unique_ptr<Backend> cut_log;
-    if (needs_time_cut(trial, selection)) {
+    if (needs_time_cut(selection)) {
       WEIR_TRY_ASSIGN(
           history, HistoryLog::open(log_, stored_inputs(topics_), HistoryLog::Extent::kComplete));
-      WEIR_TRY(cut_at_time(*history, selection.times.to, topics_, trial.serdes(), notices_));
       WEIR_TRY_ASSIGN(cut_log, log::overlay_topics(*history, log_));
     }
     TransientRun run(std::move(trial), cut_log != nullptr ? *cut_log : log_, log_,
                      {std::bind_front(&FileJob::trace, this)});
-    return run_selection(run, selection, [&history] { history->limit(); });
+    return run_selection(run, selection, history.get(), notices_);
   }
 
   // A letter has its record's event time, and a repartition topic has been purged.

@@ -6,6 +6,7 @@
 #include "apps/lib/main/unsynced_files.h"
 
 #include <weir/operators/app_snapshot.h>
+#include <weir/operators/internal/advance_input.h>
 #include <weir/operators/internal/checkpoint_executor.h>
 #include <weir/operators/internal/failed_rows.h>
 #include <weir/operators/internal/lanes_settings.h>
@@ -100,13 +101,20 @@ Status TransientRun::await(Result<std::unique_ptr<DrainWatch>> watch) {
 }
 
 Status TransientRun::drain() {
-  WEIR_TRY(await(app_.watch_drain()));
-  has_drained_ = true;
+  return await(app_.watch_drain());
+}
+
+Status TransientRun::advance(Timestamp time) {
+  return await(internal::advance_input(app_, time));
+}
+
+Status TransientRun::mark_outputs() {
+  has_mark_ = true;
   for (const auto& [name, topic] : outputs()) {
     WEIR_TRY_ASSIGN(const TopicDescription found, own_.admin().describe_topic(name));
     for (std::int32_t i = 0; i < found.partitions; ++i) {
       WEIR_TRY_ASSIGN(const PartitionOffsets offsets, own_.admin().offsets({name, PartitionId(i)}));
-      drained_ends_[{name, PartitionId(i)}] = offsets.log_end;
+      marked_ends_[{name, PartitionId(i)}] = offsets.log_end;
     }
   }
   return {};
@@ -189,10 +197,10 @@ Status TransientRun::read_output(const std::string& name, const internal::UserTo
   WEIR_TRY_ASSIGN(const TopicDescription found, own_.admin().describe_topic(name));
   for (std::int32_t i = 0; i < found.partitions; ++i) {
     const TopicPartition partition{name, PartitionId(i)};
-    const Offset drained = drained_ends_.try_emplace(partition, 0).first->second;
+    const Offset mark = marked_ends_.try_emplace(partition, 0).first->second;
     WEIR_TRY(scan_partition(own_, partition, [&](const RecordView& written) -> Status {
       WEIR_TRY_ASSIGN(const RecordView record, plain.convert(written));
-      return visit(record, has_drained_ && record.offset >= drained);
+      return visit(record, has_mark_ && record.offset >= mark);
     }));
   }
   return {};

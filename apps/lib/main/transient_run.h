@@ -47,7 +47,7 @@ class TransientRun {
     std::function<void(const App&)> on_wait = {};
     bool removes_schema_ids = false;  // see PlainRecords
   };
-  // `is_late`: the record was written after drain().
+  // `is_late`: the record was written after mark_outputs().
   using Visitor = std::function<Status(const RecordView&, bool is_late)>;
 
   // `log` is `own`, or adds input topics to it.
@@ -59,8 +59,11 @@ class TransientRun {
   Status start();
   // Processes the records that the inputs have now.
   Status drain();
-  // The same, and closes the windows.
+  // The same, and advances event time to `time`.
+  Status advance(Timestamp time);
+  // The same, and closes all windows.
   Status finish();
+  Status mark_outputs();
   Result<RunLosses> stop();
 
   // Those of the topology, and those that it has chosen by record.
@@ -79,8 +82,8 @@ class TransientRun {
   const Hooks hooks_;
   const std::unique_ptr<Executor> executor_;
   App app_;
-  std::map<TopicPartition, Offset> drained_ends_;  // of the outputs
-  bool has_drained_ = false;
+  std::map<TopicPartition, Offset> marked_ends_;  // of the outputs
+  bool has_mark_ = false;
   bool has_finished_ = false;
 };
 

@@ -4,7 +4,6 @@
 #include <weir/state/store_schema.h>
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,9 +25,12 @@ struct ReplayPlan {
   // No result depends on a record whose timestamp in the log is this much older than its own.
   // nullopt if the plan does not prove any such bound.
   std::optional<std::int64_t> lookback_ms;
-  // By output topic with windowed keys: the event time at which the window of a key closes, or ends
-  // if it never closes.
-  std::map<std::string, std::function<Timestamp(ByteView key)>> closing_times;
+  // A result is complete and released once event time is this far beyond its timestamp, unless
+  // earlier records follow. nullopt if the plan does not prove any such bound.
+  std::optional<std::int64_t> lookahead_ms;
+  // An operator takes the updates of a table as events, so it sees when the cache is flushed.
+  bool uses_cached_updates = false;
+  bool regroups_tables = false;  // cached ones
   // Its results can depend on the order between input partitions.
   bool merges_by_time = false;
   // Why else a live run can have other results than a replay, as clauses.
