@@ -145,7 +145,7 @@ class OverlapCheck {
     const auto visit = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
       Result<ExactTime> time = ExactTime{record.timestamp};
       if (probe) {
-        time = record.value.is_null() ? ExactTime() : probe(record, partition, &serdes_);
+        time = record.value.is_null() ? ExactTime() : probe(record, {partition}, &serdes_);
       }
       if (time.ok() && time->timestamp >= 0) {
         times.add({time->timestamp, time->timestamp});

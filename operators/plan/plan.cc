@@ -193,6 +193,25 @@ std::string topic_on_log(const Plan& plan, std::string_view application_id,
                                           : std::string(topic);
 }
 
+std::string_view renamed_topic(const Plan* plan, std::string_view name) {
+  if (plan == nullptr) {
+    return name;
+  }
+  const auto found = plan->renamed_topics.find(name);
+  return found == plan->renamed_topics.end() ? name : found->second;
+}
+
+std::string_view topic_in_program(const Plan* plan, std::string_view topic) {
+  if (plan != nullptr) {
+    for (const auto& [name, other] : plan->renamed_topics) {
+      if (other == topic) {
+        return name;
+      }
+    }
+  }
+  return topic;
+}
+
 }  // namespace internal
 
 Topology::Topology(std::shared_ptr<const internal::Plan> plan) : plan_(std::move(plan)) {}

@@ -199,11 +199,12 @@ void SinkBuffer::clear() {
   std::fill(counts_.begin(), counts_.end(), 0U);
 }
 
-SinkBuffer* DynamicSinks::find_or_open(const std::string& topic, const Flow& flow,
+SinkBuffer* DynamicSinks::find_or_open(const std::string& chosen, const Flow& flow,
                                        std::string_view writer) {
-  if (const auto found = buffers_.find(topic); found != buffers_.end()) {
+  if (const auto found = buffers_.find(chosen); found != buffers_.end()) {
     return found->second.get();
   }
+  const std::string topic(renamed_topic(task_.place().plan, chosen));
   if (buffers_.size() >= kTopicsMax) {
     task_.reject(ErrorStage::kProduction,
                  Error(Errc::kInvalidTopic,
@@ -228,7 +229,7 @@ SinkBuffer* DynamicSinks::find_or_open(const std::string& topic, const Flow& flo
     return nullptr;
   }
   auto buffer = std::make_unique<SinkBuffer>(sink_, topic, info->info(), task_, records_max_);
-  return buffers_.emplace(topic, std::move(buffer)).first->second.get();
+  return buffers_.emplace(chosen, std::move(buffer)).first->second.get();
 }
 
 void DynamicSinks::flush() {

@@ -41,9 +41,7 @@ class Task::Builder final : public Wiring, public TaskWiring {
   }
   void set_emitter(NodeId id, EmitterBase& emitter) override { emitters_[id] = &emitter; }
   SinkBuffer& sink(std::string_view topic) override {
-    const auto& renamed = task_.parts_.plan->renamed_topics;
-    const auto other = renamed.find(topic);
-    return *task_.sinks_.find(other == renamed.end() ? topic : other->second)->second;
+    return *task_.sinks_.find(renamed_topic(&*task_.parts_.plan, topic))->second;
   }
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }
@@ -116,6 +114,7 @@ Task::Task(TaskParts parts)
   release_pauses_.set_allowed(parts_.allows_pauses);
   context_.set_serdes(parts_.serdes);
   context_.set_repartition_values(parts_.repartition_values);
+  parts_.place.plan = &*parts_.plan;
   context_.set_place(parts_.place);
   context_.future().set_limit(*parts_.clock, parts_.ahead_max_ms.value_or(INT64_MAX));
 }
@@ -407,7 +406,7 @@ void Task::admit(std::size_t index) {
   while (!reader.staged.empty() && (takes_all || fifos_.buffered(index) == 0) &&
          !(has_outage_ && reader.timestamps.has_extractor())) {
     RecordContext context;
-    context.topic = inputs_[index].topic;
+    context.topic = topic_in_program(&*parts_.plan, inputs_[index].topic);
     context.partition = inputs_[index].partition;
     const auto records = reader.staged.front(takes_all ? SIZE_MAX : kAdmittedRecordsMax);
     Status outage;
@@ -429,7 +428,7 @@ void Task::enqueue(std::size_t index, RecordBlock block) {
     order_->observe(block.records);
   }
   Flow flow;
-  flow.record.topic = inputs_[index].topic;
+  flow.record.topic = topic_in_program(&*parts_.plan, inputs_[index].topic);
   flow.record.partition = inputs_[index].partition;
   for (std::size_t left_out = fifos_.add(index, std::move(block)); left_out > 0; --left_out) {
     const Source& source = *readers_[index].source;
@@ -492,7 +491,7 @@ std::vector<std::pair<NodeId, OperatorClock>> Task::clocks() {
 
 Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   Flow flow;
-  flow.record.topic = inputs_[run.partition].topic;
+  flow.record.topic = topic_in_program(&*parts_.plan, inputs_[run.partition].topic);
   flow.record.partition = inputs_[run.partition].partition;
   const Timestamp time_before = fifos_.stream_time();
   flow.record.stream_time = time_before;

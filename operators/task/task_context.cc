@@ -150,8 +150,8 @@ void TaskContext::drop(DropReason reason, const Flow& flow, std::string_view nam
     WEIR_WARN(
         "record dropped reason={} topic={} partition={} offset={} (the first of its kind; "
         "later ones are only counted)",
-        drop_reason_name(reason), flow.record.topic, flow.record.partition.value(),
-        flow.record.offset.value());
+        drop_reason_name(reason), renamed_topic(place_.plan, flow.record.topic),
+        flow.record.partition.value(), flow.record.offset.value());
   }
 }
 
@@ -228,7 +228,9 @@ void TaskContext::write_dead_letter(ErrorResponse then, const Error& error, cons
   headers.add("__streams.errors.stacktrace",
               ByteView(fmt::format("{}: {}", exception, error.message())));
   headers.add("__streams.errors.topic",
-              flow.record.topic.empty() ? NullableBytes() : NullableBytes(flow.record.topic));
+              flow.record.topic.empty()
+                  ? NullableBytes()
+                  : NullableBytes(renamed_topic(place_.plan, flow.record.topic)));
   headers.add("__streams.errors.partition",
               ByteView(std::to_string(flow.record.partition.value())));
   headers.add("__streams.errors.offset", ByteView(std::to_string(flow.record.offset.value())));

@@ -59,7 +59,7 @@ def contents(folder):
 
 class ShopCase(Case):
     def command(self, program, *arguments):
-        if program in ("bug", "fixed", "join", "both"):
+        if program in ("bug", "fixed", "join", "both", "ledger"):
             return [os.path.join(BIN, "replay_program"), program, "--data", self.data, *arguments]
         return super().command(program, *arguments)
 
@@ -327,6 +327,49 @@ class Deployments(ShopCase):
         self.load("fixed", self.rows, "--until-end")
         self.load("fixed", sales(100, 10), "--topic", "sales=archive", "--until-end")
         self.assertIn("choose another --application-id and rename the outputs with --topic", self.stderr)
+
+
+class RenamedTopics(ShopCase):
+    def setUp(self):
+        super().setUp()
+        for topic in ("payments", "returns", "requests", "out", "chosen", "chosen-2"):
+            self.weir("topic", "create", topic, "--config", "retention.ms=-1")
+        for topic, value in (("payments", "100"), ("returns", "30"), ("requests", "good"), ("requests", "bad")):
+            self.produce(topic, value)
+
+    def produce(self, topic, value):
+        self.weir("produce", topic, "--input-format", "json", stdin=json.dumps({"key": "ann", "value": value}).encode())
+
+    def values(self, topic):
+        return sorted(self.lines("weir", "consume", topic))
+
+    def test_no_original_is_written_and_functions_see_its_name(self):
+        renames = [word for name in ("out", "chosen", "replies", "requests.dlq")
+                   for word in ("--topic", f"{name}={name}-2")]
+        self.run_program("ledger", "--until-end", "--topic", "refunds=returns", *renames)
+        self.assertEqual([self.values(topic) for topic in ("out", "chosen")], [[], []])
+        self.assertEqual([self.values(topic) for topic in ("out-2", "chosen-2", "replies-2", "requests.dlq-2")],
+                         [["100", "100", "30"], ["30"], ["reply"], ["bad"]])
+        self.assertEqual(self.lines("weir", "state", "scan", "shop", "balances"), ["ann\t70"])
+        for topic in ("replies", "requests.dlq"):
+            self.weir("topic", "describe", topic, code=3)
+
+    def test_a_timestamp_function_sees_the_original_name_at_the_end_of_a_range(self):
+        store = ("ledger", "--replay", "--run-lanes", "--topic", "refunds=returns", "--print-store", "balances",
+                 "--allow-loss", "dead_letter")
+        self.assertEqual(self.lines(*store, "--to-time", "1500"), ["ann\t100"])
+        self.assertEqual(self.lines(*store, "--to-time", "2500"), ["ann\t70"])
+
+    def test_a_dead_letter_names_the_topic_that_was_read(self):
+        self.produce("returns", "many")
+        self.run_program("ledger", "--until-end", "--topic", "refunds=returns", "--topic", "letters=letters-2",
+                         "--config", "errors.dead.letter.queue.topic.name=letters",
+                         "--config", "processing.exception.handler=continue")
+        self.assertEqual(self.values("letters-2"), ["bad", "many"])
+        letters = self.weir("consume", "letters-2", "-o", "json").decode()
+        self.assertIn('"returns"', letters)
+        self.assertNotIn("refunds", letters)
+        self.weir("topic", "describe", "letters", code=3)
 
 
 class Resets(ShopCase):

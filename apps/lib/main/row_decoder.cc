@@ -150,7 +150,7 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
 
 RowDecoder::RowDecoder(const Options& options)
     : options_(options),
-      partition_{options.source.file.topic, PartitionId(0)},
+      partition_{{options.source.file.topic, PartitionId(0)}},
       is_described_(options.topic.has_packed_rows || is_described(options.topic.value_layout)),
       has_own_key_(options.source.has_own_key()),
       probe_(needs_probe(options.topic) ? options.topic.probe : nullptr),

@@ -66,7 +66,7 @@ class RowDecoder {
   bool read_key(InputLine& line, std::string& key) const;
 
   const Options options_;
-  const TopicPartition partition_;
+  const internal::ProbedPartition partition_;
   const bool is_described_;
   const bool has_own_key_;
   const internal::RecordProbe probe_;  // empty if any bytes are a value

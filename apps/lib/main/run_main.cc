@@ -14,9 +14,11 @@
 #include <weir/operators/internal/user_topics.h>
 
 #include <CLI/CLI.hpp>
+#include <fmt/format.h>
 
 #include <filesystem>
 #include <map>
+#include <set>
 
 namespace weir {
 namespace main_program {
@@ -60,9 +62,9 @@ struct CommandLine {
   bool resyncs = false;
 };
 
-// An export follows its topic. An import names its topics itself.
-Result<Topology> rename_topics(const Topology& topology, const CommandLine& line,
-                               std::vector<Job>& jobs) {
+// An export follows its topic. An import names its topics itself, so it cannot.
+Result<Topology> rename_topics(const Topology& topology, const AppOptions& defaults,
+                               CommandLine& line, std::vector<Job>& jobs) {
   WEIR_TRY(Status(topology.status()));
   if (line.renames.empty()) {
     return topology;
@@ -71,12 +73,33 @@ Result<Topology> rename_topics(const Topology& topology, const CommandLine& line
   if (!names.ok() || names->size() != line.renames.size()) {
     return Error(Errc::kInvalidArgument, "write --topic as NAME=OTHER, once for each topic");
   }
+  std::set<std::string> others;
+  const auto rename = [&](std::string& topic) {
+    others.insert(topic);
+    topic = names->contains(topic) ? names->at(topic) : topic;
+  };
+  const bool runs_jobs = line.files.read.empty() && !line.replay.replays;
   for (Job& job : jobs) {
-    if (const auto other = names->find(job.export_options.topic); other != names->end()) {
-      job.export_options.topic = other->second;
+    rename(job.export_options.topic);
+    rename(job.export_options.dead_letter_topic);
+    for (const auto& [name, other] : *names) {
+      if (runs_jobs && job.source != nullptr && name.starts_with(job.import_options.name + ".")) {
+        return Error(
+            Errc::kInvalidArgument,
+            fmt::format("topic '{}' cannot be renamed, because import {} would still write "
+                        "it; give the import another name in the program",
+                        name, job.import_options.name));
+      }
     }
   }
-  return internal::with_renamed_topics(topology, *names);
+  WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(defaults, line.options));
+  if (const auto other = names->find(settings.dead_letter_topic); other != names->end()) {
+    constexpr std::string_view kSetting = "errors.dead.letter.queue.topic.name=";
+    std::erase_if(line.options.config, [&](const auto& one) { return one.starts_with(kSetting); });
+    line.options.config.push_back(std::string(kSetting) + other->second);
+  }
+  return internal::with_renamed_topics(topology, *names, settings.dead_letter_topic,
+                                       std::move(others));
 }
 
 int run_service(cli::StreamProgram program, const Topology& topology, CommandLine line,
@@ -128,7 +151,7 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
                "Like --until-end, but also close the open windows and fire the pending timers, "
                "which cannot be undone");
   app.add_option("--topic", line.renames,
-                 "Use topic OTHER where the program reads or writes NAME; repeatable")
+                 "Use topic OTHER wherever the program reads or writes NAME; repeatable")
       ->type_name("NAME=OTHER")
       ->expected(1)
       ->take_all();
@@ -141,7 +164,7 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
   if (int code = 0; !cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
-  const Result<Topology> topology = rename_topics(given, line, jobs);
+  const Result<Topology> topology = rename_topics(given, program.defaults, line, jobs);
   if (!topology.ok()) {
     return cli::report(program.name.c_str(), topology.error());
   }

@@ -23,7 +23,7 @@ Result<Timestamp> event_time_of(const RecordView& record, const TopicPartition& 
   if (record.value.is_null() && !topic.has_timed_tombstones) {
     return kNoTimestamp;
   }
-  const Result<internal::ExactTime> time = topic.probe(record, partition, &serdes);
+  const Result<internal::ExactTime> time = topic.probe(record, {partition}, &serdes);
   if (!time.ok() && is_serde_outage(time.error().code())) {
     return time.error();
   }
@@ -131,7 +131,7 @@ Status hide_unreadable_from(HistoryLog& history, Timestamp time, const TimeCut& 
       if (!is_beyond || record.value.is_null() || found.size() >= kHiddenMax) {
         return {};
       }
-      const Status read = topic.probe(record, partition, &serdes).status();
+      const Status read = topic.probe(record, {partition}, &serdes).status();
       if (read.ok() || is_serde_outage(read.error().code())) {
         return read;
       }

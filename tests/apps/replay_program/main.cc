@@ -3,6 +3,7 @@
 #include <weir/state/json_serde.h>
 
 #include <chrono>
+#include <functional>
 #include <string>
 
 namespace replay_program {
@@ -49,6 +50,35 @@ void add_join(weir::StreamBuilder& builder) {
       .to(weir::Topic<Text, Text>{"out"});
 }
 
+// It names its topics in every way that a program can.
+void add_ledger(weir::StreamBuilder& builder) {
+  constexpr weir::Topic<Text, Text> kOut{"out"};
+  const auto time_of = [](const Text& /*key*/, const Text& /*cents*/,
+                          const weir::RecordContext& record) {
+    return weir::Timestamp{record.topic == "refunds" ? 2000 : 1000};
+  };
+  const auto amounts = builder.from({weir::Topic<Text, Text>{"payments"}, {"refunds"}}, time_of);
+  amounts.to(kOut);
+  amounts.to([](const Text& cents) { return Text(cents == "100" ? "out" : "chosen"); });
+  const auto keys =
+      amounts
+          .map_values(
+              [](const Text& /*key*/, const Text& cents, const weir::RecordContext& record) {
+                return std::int64_t{record.topic == "refunds" ? -1 : 1} * std::stoi(cents);
+              })
+          .group_by_key();
+  keys.reduce(weir::KvStore<Text, std::int64_t>{"balances"}, std::plus<>()).to("balances");
+  builder.from(weir::Topic<Text, Text>{"requests"})
+      .in_lanes(weir::Lanes<Text, Text>{"bot"},
+                [](const weir::Record<Text, Text>& request, auto& lane) {
+                  lane.forward({request.key, "reply"});
+                  return request.value == "bad"
+                             ? weir::Outcome::dead({weir::Errc::kInvalidRecord, "bad"})
+                             : weir::Outcome::ok();
+                })
+      .to(weir::Topic<Text, Text>{"replies"});
+}
+
 }  // namespace
 }  // namespace replay_program
 
@@ -57,6 +87,8 @@ int main(int argc, char** argv) {
   const std::string job = argv[1];
   if (job == "join") {
     replay_program::add_join(builder);
+  } else if (job == "ledger") {
+    replay_program::add_ledger(builder);
   } else {
     replay_program::add_sums(builder, job == "bug");
   }

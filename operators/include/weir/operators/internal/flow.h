@@ -113,7 +113,12 @@ struct TaskPlace {
   std::int32_t partitions = 1;  // 1 for a task without stores
   KeySamples* keys = nullptr;
   std::string_view group = {};  // empty: the task is not run by an application
+  const Plan* plan = nullptr;
 };
+
+// The topic that `name` denotes in the program, and the reverse; see with_renamed_topics().
+std::string_view renamed_topic(const Plan* plan, std::string_view name);
+std::string_view topic_in_program(const Plan* plan, std::string_view topic);
 
 // The last headers of a task's dead-letter record. The second is present if the task stopped.
 inline constexpr std::string_view kTaskLetterGroup = "__weir.dlq.group";

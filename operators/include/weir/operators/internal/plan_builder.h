@@ -108,10 +108,13 @@ StateUpgrade declare_upgrade(std::string_view name, F function) {
           }};
 }
 
+struct ProbedPartition : TopicPartition {
+  std::string_view name_in_program = {};  // of a topic that has been renamed
+};
 // Decodes a record of a source outside a task, and returns the time that the source gives it.
 // Requires: the value is not null. Errors: the serdes'; kHandlerThrew from the timestamp function.
 // Threading: each copy is confined to its owner.
-using RecordProbe = std::function<Result<ExactTime>(const RecordView&, const TopicPartition&,
+using RecordProbe = std::function<Result<ExactTime>(const RecordView&, const ProbedPartition&,
                                                     const SerdeEnvironment*)>;
 
 struct SourceDeclaration {

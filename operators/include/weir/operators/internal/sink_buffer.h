@@ -138,7 +138,7 @@ class DynamicSinks {
 
   // Null when the topic does not exist (the record was rejected: production) or the log does not
   // answer (the task failed and is made again).
-  SinkBuffer* find_or_open(const std::string& topic, const Flow& flow, std::string_view writer);
+  SinkBuffer* find_or_open(const std::string& chosen, const Flow& flow, std::string_view writer);
   void flush();
 
  private:

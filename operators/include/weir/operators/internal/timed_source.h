@@ -177,7 +177,7 @@ class SourceProbe {
   explicit SourceProbe(F function = {}) : function_(std::move(function)) {}
 
   // As RecordProbe.
-  Result<ExactTime> operator()(const RecordView& record, const TopicPartition& partition,
+  Result<ExactTime> operator()(const RecordView& record, const ProbedPartition& partition,
                                const SerdeEnvironment* serdes) {
     try {
       SerdeContexts contexts(serdes);
@@ -192,7 +192,7 @@ class SourceProbe {
 
  private:
   Result<ExactTime> time_of(const RecordView& record,
-                            [[maybe_unused]] const TopicPartition& partition,
+                            [[maybe_unused]] const ProbedPartition& partition,
                             [[maybe_unused]] SerdeContexts& contexts,
                             [[maybe_unused]] const V& value) {
     if constexpr (std::is_same_v<F, NoTimeFunction>) {
@@ -206,9 +206,11 @@ class SourceProbe {
       SourceField<K> key;
       SerdeContext* const context = contexts.of<K>(partition.topic, RecordSide::kKey);
       WEIR_TRY(key.read(record.key, with_headers(context, record.headers)));
+      const std::string_view topic =
+          partition.name_in_program.empty() ? partition.topic : partition.name_in_program;
       return internal::to_exact_time(internal::call(
           function_, &key.get(), value,
-          {record.timestamp, record.headers, partition.topic, partition.partition, record.offset}));
+          {record.timestamp, record.headers, topic, partition.partition, record.offset}));
     }
   }
 

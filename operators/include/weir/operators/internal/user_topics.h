@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,9 +49,13 @@ struct UserTopics {
 UserTopics user_topics(const Topology& topology);
 
 // A copy that reads and writes other topics. `names` has them by the names in the program.
-// Errors: kInvalidArgument if it has no such topic, or if two topics would get one name.
+// Its functions still see those names. The caller renames the application's dead-letter topic,
+// which may be empty, and the `others`.
+// Errors: kInvalidArgument if there can be no such topic, or if two topics would get one name.
 Result<Topology> with_renamed_topics(const Topology& topology,
-                                     const std::map<std::string, std::string>& names);
+                                     const std::map<std::string, std::string>& names,
+                                     const std::string& dead_letter_topic,
+                                     std::set<std::string> others);
 
 // The inputs that a task reads together with a repartition topic of a given size, and that size.
 std::map<std::string, std::int32_t> copartitioned_inputs(const Topology& topology);
