@@ -59,7 +59,7 @@ def contents(folder):
 
 class ShopCase(Case):
     def command(self, program, *arguments):
-        if program in ("bug", "fixed", "join", "both", "ledger"):
+        if program in ("bug", "fixed", "join", "both", "ledger", "mailer"):
             return [os.path.join(BIN, "replay_program"), program, "--data", self.data, *arguments]
         return super().command(program, *arguments)
 
@@ -108,10 +108,25 @@ class Replays(ShopCase):
         rng = random.Random(SEED)
         for _ in range(4):
             start, end = (iso(seconds) for seconds in sorted(rng.sample(range(37 * 600), 2)))
-            for source in (["--replay"], ["--read", self.file(self.rows)]):
+            for source in (["--replay"], ["--read", self.file(self.rows)],
+                           ["--threads", "4", "--read", self.file(self.rows)]):
                 with self.subTest(source=source[0], start=start, end=end):
                     self.assertEqual(self.lines("fixed", *source, "--from-time", start, "--to-time", end),
                                      results(self.rows, start, end))
+
+    def test_an_invalid_record_beyond_the_range_loses_no_result(self):
+        rows = [{"room": "lab", "celsius": celsius, "at": iso(at)} for celsius, at in ((21, 0), (22, 7200))]
+        self.run_program("temperatures", "--load", self.file(rows))
+        self.weir("produce", "readings", stdin=b'{"room": "lab", "at": "2026-03-04\n')
+        self.assertEqual(self.lines("temperatures", "--replay", "--to-time", "2026-03-03"),
+                         [f"lab\t{iso(0)}\t21", f"lab\t{iso(7200)}\t22"])
+        self.assertIn("left out 1 unreadable record", self.stderr)
+        self.lines("temperatures", "--replay", code=6)
+
+    def test_a_range_of_files_warns_that_it_does_not_limit_handlers(self):
+        self.lines("mailer", "--read", self.file(self.rows), "--key", "shop", "--from-time", iso(37),
+                   "--to-time", iso(74))
+        self.assertIn("the handlers of lanes are also called for the records outside the range", self.stderr)
 
     def test_bounds_follow_the_time_zone_and_an_empty_range_is_named(self):
         read = ("fixed", "--read", self.file(self.rows))
@@ -274,6 +289,17 @@ class Comparisons(ShopCase):
         self.assertEqual(self.lines("fixed", "--replay", "--compare", *weaker, code=1), [])
         self.assertIn("let it catch up, and compare again", self.stderr)
 
+    def test_a_compacted_stream_has_no_difference(self):
+        self.weir("topic", "create", "alerts", "--config", "cleanup.policy=compact")
+        self.load("fixed", self.rows + [{"shop": "shop 0", "cents": -99, "at": iso(at)} for at in (30000, 30001)],
+                  "--until-end")
+        stored = len(self.lines("weir", "consume", "alerts"))
+        self.weir("topic", "compact", "alerts")
+        self.assertLess(len(self.lines("weir", "consume", "alerts")), stored)
+        self.assertEqual(self.lines("fixed", "--replay", "--compare"), [])
+        self.assertIn("that are compacted", self.stderr)
+        self.assertIn("missing\talerts", "".join(self.lines("bug", "--replay", "--compare", code=1)))
+
     def test_removed_results_are_named(self):
         self.load("bug", self.rows, "--until-end")
         self.weir("topic", "delete", "alerts")
@@ -332,7 +358,7 @@ class Deployments(ShopCase):
 class RenamedTopics(ShopCase):
     def setUp(self):
         super().setUp()
-        for topic in ("payments", "returns", "requests", "out", "chosen", "chosen-2"):
+        for topic in ("payments", "returns", "requests", "out", "chosen", "chosen-2", "letters-2"):
             self.weir("topic", "create", topic, "--config", "retention.ms=-1")
         for topic, value in (("payments", "100"), ("returns", "30"), ("requests", "good"), ("requests", "bad")):
             self.produce(topic, value)

@@ -50,6 +50,16 @@ void add_join(weir::StreamBuilder& builder) {
       .to(weir::Topic<Text, Text>{"out"});
 }
 
+void add_mailer(weir::StreamBuilder& builder) {
+  builder.from(weir::Topic<Text, Sale>{"sales"}, &Sale::at)
+      .in_lanes(weir::Lanes<Text, Text>{"mailer"},
+                [](const weir::Record<Text, Sale>& sale, auto& lane) {
+                  lane.forward({sale.key, "sent"});
+                  return weir::Outcome::ok();
+                })
+      .to(weir::Topic<Text, Text>{"mails"});
+}
+
 // It names its topics in every way that a program can.
 void add_ledger(weir::StreamBuilder& builder) {
   constexpr weir::Topic<Text, Text> kOut{"out"};
@@ -87,6 +97,8 @@ int main(int argc, char** argv) {
   const std::string job = argv[1];
   if (job == "join") {
     replay_program::add_join(builder);
+  } else if (job == "mailer") {
+    replay_program::add_mailer(builder);
   } else if (job == "ledger") {
     replay_program::add_ledger(builder);
   } else {
