@@ -24,9 +24,7 @@ class Task::Builder final : public Wiring, public TaskWiring {
   }
   void set_emitter(NodeId id, EmitterBase& emitter) override { emitters_[id] = &emitter; }
   SinkBuffer& sink(std::string_view topic) override {
-    const auto& renamed = task_.parts_.plan->renamed_topics;
-    const auto other = renamed.find(topic);
-    return *task_.sinks_.find(other == renamed.end() ? topic : other->second)->second;
+    return *task_.sinks_.find(renamed_topic(&*task_.parts_.plan, topic))->second;
   }
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }

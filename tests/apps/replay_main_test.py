@@ -59,7 +59,7 @@ def contents(folder):
 
 class ShopCase(Case):
     def command(self, program, *arguments):
-        if program in ("bug", "fixed", "join", "both"):
+        if program in ("bug", "fixed", "join", "both", "ledger", "mailer"):
             return [os.path.join(BIN, "replay_program"), program, "--data", self.data, *arguments]
         return super().command(program, *arguments)
 
@@ -108,10 +108,25 @@ class Replays(ShopCase):
         rng = random.Random(SEED)
         for _ in range(4):
             start, end = (iso(seconds) for seconds in sorted(rng.sample(range(37 * 600), 2)))
-            for source in (["--replay"], ["--read", self.file(self.rows)]):
+            for source in (["--replay"], ["--read", self.file(self.rows)],
+                           ["--threads", "4", "--read", self.file(self.rows)]):
                 with self.subTest(source=source[0], start=start, end=end):
                     self.assertEqual(self.lines("fixed", *source, "--from-time", start, "--to-time", end),
                                      results(self.rows, start, end))
+
+    def test_an_invalid_record_beyond_the_range_loses_no_result(self):
+        rows = [{"room": "lab", "celsius": celsius, "at": iso(at)} for celsius, at in ((21, 0), (22, 7200))]
+        self.run_program("temperatures", "--load", self.file(rows))
+        self.weir("produce", "readings", stdin=b'{"room": "lab", "at": "2026-03-04\n')
+        self.assertEqual(self.lines("temperatures", "--replay", "--to-time", "2026-03-03"),
+                         [f"lab\t{iso(0)}\t21", f"lab\t{iso(7200)}\t22"])
+        self.assertIn("left out 1 unreadable record", self.stderr)
+        self.lines("temperatures", "--replay", code=6)
+
+    def test_a_range_of_files_warns_that_it_does_not_limit_handlers(self):
+        self.lines("mailer", "--read", self.file(self.rows), "--key", "shop", "--from-time", iso(37),
+                   "--to-time", iso(74))
+        self.assertIn("the handlers of lanes are also called for the records outside the range", self.stderr)
 
     def test_bounds_follow_the_time_zone_and_an_empty_range_is_named(self):
         read = ("fixed", "--read", self.file(self.rows))
@@ -193,15 +208,14 @@ class Comparisons(ShopCase):
         alerts = [f"{'added' if sale['cents'] < 0 else 'missing'}\talerts\t{sale['shop']}\t{sale['at'][:-1]}.000Z\t"
                   + (f"-\t{sale['cents']}" if sale["cents"] < 0 else f"{sale['cents']}\t-")
                   for sale in self.rows if not -90 <= sale["cents"] <= 990]
-        closed = [sale for sale in self.rows if sale["at"] < iso(6 * 3600)]  # the last sale is at 14:09
-        return (alerts + changes("hours", hours(closed, True), hours(closed))
+        return (alerts + changes("hours", hours(self.rows, True), hours(self.rows))
                 + changes("totals", totals(self.rows, True), totals(self.rows)))
 
     def test_exactly_the_changed_results_up_to_the_committed_offsets(self):
         self.load("bug", self.rows, "--until-end")
         self.load("bug", sales(600, 200))
         self.assertEqual(self.lines("bug", "--replay", "--compare"), [])
-        self.assertRegex(self.stderr, r"equal, 0 changed, 0 added, 0 missing; left out [1-5] of open .* progress\n")
+        self.assertRegex(self.stderr, r"equal, 0 changed, 0 added, 0 missing\n")
         self.assertEqual(self.lines("fixed", "--replay", "--compare", code=1), self.differences())
         last = json.loads(self.lines("fixed", "--replay", "--compare", "-o", "json", code=1)[-1])
         self.assertEqual((last["difference"], last["topic"], last["key"], last["stored"], last["replayed"]),
@@ -275,6 +289,17 @@ class Comparisons(ShopCase):
         self.assertEqual(self.lines("fixed", "--replay", "--compare", *weaker, code=1), [])
         self.assertIn("let it catch up, and compare again", self.stderr)
 
+    def test_a_compacted_stream_has_no_difference(self):
+        self.weir("topic", "create", "alerts", "--config", "cleanup.policy=compact")
+        self.load("fixed", self.rows + [{"shop": "shop 0", "cents": -99, "at": iso(at)} for at in (30000, 30001)],
+                  "--until-end")
+        stored = len(self.lines("weir", "consume", "alerts"))
+        self.weir("topic", "compact", "alerts")
+        self.assertLess(len(self.lines("weir", "consume", "alerts")), stored)
+        self.assertEqual(self.lines("fixed", "--replay", "--compare"), [])
+        self.assertIn("that are compacted", self.stderr)
+        self.assertIn("missing\talerts", "".join(self.lines("bug", "--replay", "--compare", code=1)))
+
     def test_removed_results_are_named(self):
         self.load("bug", self.rows, "--until-end")
         self.weir("topic", "delete", "alerts")
@@ -315,6 +340,62 @@ class Deployments(ShopCase):
                          [f"{shop}\t{cents}" for shop, (cents, _) in sorted(totals(self.rows).items())])
         self.assert_fails(2, "--speed needs event times", program="count_words",
                           arguments=("--load", "-", "--speed", "2"))
+
+    def test_a_paced_load_keeps_time_order_across_partitions(self):
+        rows = [{"room": f"room {i % 7}", "celsius": i % 30, "at": iso(900 * i)} for i in range(2000)]
+        self.run_program("temperatures", "--load", self.file(rows), "--key", "room", "--partitions", "4",
+                         "--speed", "3000000", "--finish")
+        self.assertNotIn("late", self.stderr)
+        stored = self.lines("weir", "consume", "hourly-maxima")
+        self.assertEqual(len(stored), len({(row["room"], hour_of(row)) for row in rows}))
+
+    def test_the_advice_after_a_change_of_input_names_an_option_of_the_program(self):
+        self.load("fixed", self.rows, "--until-end")
+        self.load("fixed", sales(100, 10), "--topic", "sales=archive", "--until-end")
+        self.assertIn("choose another --application-id and rename the outputs with --topic", self.stderr)
+
+
+class RenamedTopics(ShopCase):
+    def setUp(self):
+        super().setUp()
+        for topic in ("payments", "returns", "requests", "out", "chosen", "chosen-2", "letters-2"):
+            self.weir("topic", "create", topic, "--config", "retention.ms=-1")
+        for topic, value in (("payments", "100"), ("returns", "30"), ("requests", "good"), ("requests", "bad")):
+            self.produce(topic, value)
+
+    def produce(self, topic, value):
+        self.weir("produce", topic, "--input-format", "json", stdin=json.dumps({"key": "ann", "value": value}).encode())
+
+    def values(self, topic):
+        return sorted(self.lines("weir", "consume", topic))
+
+    def test_no_original_is_written_and_functions_see_its_name(self):
+        renames = [word for name in ("out", "chosen", "replies", "requests.dlq")
+                   for word in ("--topic", f"{name}={name}-2")]
+        self.run_program("ledger", "--until-end", "--topic", "refunds=returns", *renames)
+        self.assertEqual([self.values(topic) for topic in ("out", "chosen")], [[], []])
+        self.assertEqual([self.values(topic) for topic in ("out-2", "chosen-2", "replies-2", "requests.dlq-2")],
+                         [["100", "100", "30"], ["30"], ["reply"], ["bad"]])
+        self.assertEqual(self.lines("weir", "state", "scan", "shop", "balances"), ["ann\t70"])
+        for topic in ("replies", "requests.dlq"):
+            self.weir("topic", "describe", topic, code=3)
+
+    def test_a_timestamp_function_sees_the_original_name_at_the_end_of_a_range(self):
+        store = ("ledger", "--replay", "--run-lanes", "--topic", "refunds=returns", "--print-store", "balances",
+                 "--allow-loss", "dead_letter")
+        self.assertEqual(self.lines(*store, "--to-time", "1500"), ["ann\t100"])
+        self.assertEqual(self.lines(*store, "--to-time", "2500"), ["ann\t70"])
+
+    def test_a_dead_letter_names_the_topic_that_was_read(self):
+        self.produce("returns", "many")
+        self.run_program("ledger", "--until-end", "--topic", "refunds=returns", "--topic", "letters=letters-2",
+                         "--config", "errors.dead.letter.queue.topic.name=letters",
+                         "--config", "processing.exception.handler=continue")
+        self.assertEqual(self.values("letters-2"), ["bad", "many"])
+        letters = self.weir("consume", "letters-2", "-o", "json").decode()
+        self.assertIn('"returns"', letters)
+        self.assertNotIn("refunds", letters)
+        self.weir("topic", "describe", "letters", code=3)
 
 
 class Resets(ShopCase):

@@ -46,7 +46,7 @@ class TableRow {
     if (!step_.timing.expiry_lag.has_value() || is_near_end || was_overdue) {
       output_.certainty = Certainty::kNothing;
     }
-    if (due <= end && Moment{due} < moment) {
+    if (due <= end && Moment{due} <= moment) {
       row_ = {row_.key, std::nullopt, row_.time + ttl, 0, std::max(Moment{due}, row_.moment)};
       output_.events.push_back(row_);
       events_.clear();
