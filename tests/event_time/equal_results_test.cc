@@ -103,6 +103,13 @@ TEST(EqualResults, WithAnyInstancesCrashesGrowthAndProgramChanges) {
   }
 }
 
+TEST(EqualResults, WhenTheSourceRejoinsItsRepartitionedRecords) {
+  check_seeds(40'000, testing::rounds<std::uint64_t>(6, 200), [](Scenario& scenario) {
+    scenario = rejoining_scenario(scenario.seed * 1000, kMidnight);
+    return Disturbances::draw(scenario);
+  });
+}
+
 // The other instance fences the departed threads after their successors have opened producers.
 TEST(EqualResults, WhenAnInstanceRestartsAndStopsAtOnce) {
   EXPECT_EQ(check_disturbed(2722), "");

@@ -24,6 +24,7 @@ OPERATIONS = ("start", "stop", "restart", "grow", "idle", "watch")
 TROUBLES = ("call", "flood", "refuse", "redrive")  # of one session; they are no faults
 WAIT_SECONDS_MAX = 3  # of the other sessions, during a `watch`
 INSTANCES = {"pipeline": 2, "sessions": 2, "export": 1, "mirror": 1}
+FIRST_REJOINING_PIPELINE = 1_000_000_000  # as in program/oracle.h
 INSTANCES_MAX = INSTANCES | {"pipeline": 4}  # the further ones exist only if an event names them
 TRIGGERS = [f"{api} {direction}" for api in API_KEYS for direction in ("request", "response")]
 
@@ -196,7 +197,7 @@ def generate(seed: int, log: str = "") -> Plan:
         seed,
         log,
         workloads,
-        seed,
+        seed if seed % 5 else FIRST_REJOINING_PIPELINE + seed,
         producer,
         settings,
         generate_events(rng, log, workloads),

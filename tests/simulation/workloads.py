@@ -119,7 +119,6 @@ class Pipeline(Workload):
         self.inputs, self.outputs = self.model["topics"], {self.model["results"]: 1}
         self.fed = 0
         self.may_warn = (
-            "lanes update their state in order of arrival",
             "takes each update of a table as a new event",
             "a join finds no row",
             *(() if self.model["times_rise"] else ("late",)),

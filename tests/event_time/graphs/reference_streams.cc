@@ -49,7 +49,7 @@ class KeyedFunction {
 
   void receive(Event event) {
     const Node& node = step_.node;
-    while (!timers_.empty() && step_.moment_at(*timers_.begin() + node.grace) < event.moment) {
+    while (!timers_.empty() && is_due_before(*timers_.begin(), event)) {
       fire(nullptr);
     }
     // The timers of a processor follow only the operator's time.
@@ -76,6 +76,13 @@ class KeyedFunction {
   }
 
  private:
+  // A timer precedes the records that are released in its millisecond, except at the end.
+  bool is_due_before(Millis timer, const Event& event) const {
+    const Moment due = step_.moment_at(timer + step_.node.grace);
+    return due < event.moment ||
+           (step_.node.op == Op::kProcess && due == event.moment && due != kEndOfInput);
+  }
+
   void fire(const Event* cause) {
     const Millis time = timers_.extract(timers_.begin()).value();
     Event result =

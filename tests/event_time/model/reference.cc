@@ -283,7 +283,7 @@ Events through_lanes(Events events, const Step& step) {
 std::vector<Timestamp> input_times_at(const Scenario& scenario, std::size_t index) {
   const auto steps = std::span(scenario.steps).first(index + 1);
   const auto repartitions = [](const Step& step) {
-    return step.rekey != Rekey::kNone || (step.has_side() && step.side != Side::kTopic);
+    return step.rekey != Rekey::kNone || step.rekeys_side();
   };
   const auto keeps_time = [](const Step& step) {
     return step.op == Op::kDistinct || step.op == Op::kMerge || step.op == Op::kInnerJoin;
@@ -348,8 +348,8 @@ Results serial_results(const Scenario& scenario) {
       events = rekeyed(std::move(events), partitions, number, step);
     }
     partitions = step.partitions;
-    Events side = topics[step.side == Side::kRekeyedSource ? 0 : number];
-    if (step.side != Side::kTopic) {
+    Events side = topics[step.side >= Side::kRekeyedSource ? 0 : number];
+    if (step.rekeys_side()) {
       side = rekeyed(std::move(side), 1, number + kSideSalt, step);
     }
     events = apply_step(step, events, side, input_times_at(scenario, index));

@@ -286,7 +286,7 @@ std::string describe_step(const Step& step) {
   text += step.loads_first ? " (loaded first)" : "";
   if (step.has_side()) {
     text += name_of(step.side, {" with a topic", " with a repartitioned topic",
-                                " with the repartitioned source"});
+                                " with the repartitioned source", " with the source"});
   }
   if (step.op == Op::kWindow) {
     text += fmt::format(
@@ -332,6 +332,18 @@ std::string Scenario::describe() const {
 
 Scenario generate_scenario(std::uint64_t seed, Timestamp midnight) {
   return Generator(seed).generate(midnight);
+}
+
+Scenario rejoining_scenario(std::uint64_t seed, Timestamp midnight) {
+  for (;; ++seed) {
+    Scenario scenario = generate_scenario(seed, midnight);
+    for (Step& step : scenario.steps) {
+      if (step.side == Side::kRekeyedSource && step.partitions == scenario.partitions) {
+        step.side = Side::kSource;
+        return scenario;
+      }
+    }
+  }
 }
 
 Scenario with_tombstones(Scenario scenario) {

@@ -38,7 +38,7 @@ enum class Op {
 };
 enum class Rekey { kNone, kImplicit, kExplicit };
 // The second input of a merge or join: a topic of its own, or the first step's topic again.
-enum class Side { kTopic, kRekeyedTopic, kRekeyedSource };
+enum class Side { kTopic, kRekeyedTopic, kRekeyedSource, kSource };
 enum class Window { kTumbling, kHopping, kCalendar, kUnlimited, kSliding, kSession };
 enum class Emission { kOnClose, kSuppressed, kOnUpdate };
 
@@ -70,7 +70,8 @@ struct Step {
 
   bool has_side() const { return (op >= Op::kMerge && op <= Op::kTableJoin) || op == Op::kConnect; }
   bool looks_up_side() const { return op == Op::kTableJoin || op == Op::kConnect; }
-  bool has_topic() const { return has_side() && side != Side::kRekeyedSource; }
+  bool has_topic() const { return has_side() && side < Side::kRekeyedSource; }
+  bool rekeys_side() const { return side == Side::kRekeyedTopic || side == Side::kRekeyedSource; }
   bool is_aligned() const { return window < Window::kSliding; }
 };
 
@@ -102,6 +103,8 @@ struct Scenario {
 
 // Only scenarios for which equal results are promised. The input begins shortly before `midnight`.
 Scenario generate_scenario(std::uint64_t seed, Timestamp midnight);
+// The first one from that seed on in which the source rejoins its own repartitioned records.
+Scenario rejoining_scenario(std::uint64_t seed, Timestamp midnight);
 // Replaces some records of the topics that are read as tables with tombstones.
 Scenario with_tombstones(Scenario scenario);
 // What session_handler() computes from topic 0 of `scenario`. It has a results topic of its own.

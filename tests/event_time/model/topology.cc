@@ -126,8 +126,7 @@ class StepBuilder {
     }
     const Numbers stream =
         step_.has_topic() ? read_numbers(builder_, side_topic(), program_) : source_;
-    return step_.side == Side::kTopic ? stream
-                                      : rekey(stream, number_ + kSideSalt, Rekey::kExplicit);
+    return step_.rekeys_side() ? rekey(stream, number_ + kSideSalt, Rekey::kExplicit) : stream;
   }
   NumberTopic side_topic() const { return NumberTopic::named(scenario_.input_topic(number_)); }
 

@@ -46,7 +46,9 @@ bool keeps_order(const Step& step) {
 
 Scenario pipeline_of(std::uint64_t number) {
   for (std::uint64_t seed = number * 100;; ++seed) {
-    Scenario scenario = event_time::generate_scenario(seed, kMidnight);
+    Scenario scenario = number >= kFirstRejoiningPipeline
+                            ? event_time::rejoining_scenario(seed, kMidnight)
+                            : event_time::generate_scenario(seed, kMidnight);
     if (scenario.is_specified() && std::ranges::none_of(scenario.steps, &Step::loads_first) &&
         (scenario.mode != event_time::Mode::kReplay ||
          scenario.timing == event_time::Timing::kRising)) {

@@ -8,6 +8,9 @@
 
 namespace weir::test::simulation {
 
+// From this number on, the branches of a pipeline rejoin. plan.py has the same constant.
+inline constexpr std::uint64_t kFirstRejoiningPipeline = 1'000'000'000;
+
 // A generated pipeline whose results the manual determines while its input arrives.
 event_time::Scenario pipeline_of(std::uint64_t number);
 
