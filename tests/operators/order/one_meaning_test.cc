@@ -4,6 +4,7 @@
 #include "tests/operators/keyed/pipeline_world.h"
 #include "tests/support/succeeds.h"
 
+#include <weir/operators/app_snapshot.h>
 #include <weir/operators/internal/advance_input.h>
 #include <weir/operators/internal/user_topics.h>
 
@@ -145,7 +146,17 @@ struct Annotated {
   Text name;
   Number note = 0;  // not written
 };
-WEIR_JSON(Annotated, name)
+BOOST_DESCRIBE_STRUCT(Annotated, (), (name))
+
+}  // namespace
+}  // namespace weir::test::one_meaning_test
+
+template <>
+struct weir::Serde<weir::test::one_meaning_test::Annotated>
+    : JsonSerde<weir::test::one_meaning_test::Annotated> {};
+
+namespace weir::test::one_meaning_test {
+namespace {
 
 TEST(RejoiningBranches, AreNotCutWhereThatWouldLoseAMember) {
   StreamBuilder builder;
@@ -248,7 +259,7 @@ TEST(AdvanceInput, ReleasesWhatIsDueAndLetsTheInputContinue) {
   ASSERT_TRUE(succeeds(world.run(topology, {at("a", "x", 0), at("b", "y", 1)})));
 
   const auto watch = internal::advance_input(*world.app, kStart + kHour).value();
-  ASSERT_TRUE(succeeds(world.step_until(*world.app, [&] { return watch->done().value(); })));
+  ASSERT_TRUE(succeeds(step_until(world, *world.app, [&] { return watch->done().value(); })));
   EXPECT_THAT(world.output(), ElementsAre("a0=1", "b0=1", "x0=1", "y0=1"));
 
   world.send(at("a", "y", kHour));
