@@ -135,31 +135,14 @@ Result<Reported> compare_with(Service& live, const Graph& graph, const Style& st
   return reported;
 }
 
-Lines lines_before_end(const Node& node, Events events) {
-  std::erase_if(events, [](const Event& event) { return event.moment == kEndOfInput; });
-  return lines_of(node, events);
-}
-
-// A comparison cannot tell whether the service has finished its input. It may therefore leave out a
-// result that only the end of the input produces, and show the row that such a result replaces.
 std::string check_node_report(const Node& node, const Output& old_output, const Output& new_output,
                               const Lines& stored, const Lines& replayed) {
   const Lines before = lines_of(node, old_output.events);
   const Lines after = lines_of(node, new_output.events);
-  const Lines unfinished = lines_before_end(node, new_output.events);
-  const Lines missing = without(before, after);
-  const Lines open_windows = node.is_table() && node.has_windows()
-                                 ? without(before, lines_before_end(node, old_output.events))
-                                 : Lines();
-  if (!without(stored, missing).empty() ||
-      !without(without(missing, stored), open_windows).empty()) {
+  if (const Lines missing = without(before, after); stored != missing) {
     return "has other stored differences: " + describe_difference(missing, stored);
   }
-  const Lines additional = without(after, before);
-  const Lines replaced =
-      old_output.events == new_output.events ? Lines() : without(unfinished, after);
-  if (!without(without(replayed, additional), replaced).empty() ||
-      !without(without(additional, replayed), without(after, unfinished)).empty()) {
+  if (const Lines additional = without(after, before); replayed != additional) {
     return "has other replayed differences: " + describe_difference(additional, replayed);
   }
   return {};
@@ -221,8 +204,9 @@ Result<std::string> check_renaming(const Graph& graph, const Run& drawn) {
   for (const auto& [node, lines] : expected_results(graph, run.style, interpret(graph)).nodes) {
     names[output_topic(node)] = output_topic(node) + "-renamed";
   }
-  WEIR_TRY_ASSIGN(const Topology renamed,
-                  internal::with_renamed_topics(build_program(graph, run.style).topology, names));
+  WEIR_TRY_ASSIGN(
+      const Topology renamed,
+      internal::with_renamed_topics(build_program(graph, run.style).topology, names, "", {}));
   Service service(graph, run, renamed);
   Topics topics(service.log());
   for (const auto& [name, other] : names) {
