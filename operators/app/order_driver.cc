@@ -286,7 +286,8 @@ Status OrderDriver::begin_round(Part& part) {
   WEIR_TRY(notice_growth(part));
   follow_growth(part);
   // If time has only advanced to that millisecond, its records are still to come.
-  part.check.begin(seen == core_.end_of_input().until() ? Stamp{seen, 1} : stamp_after(seen));
+  part.check.begin(seen == core_.end_of_input().until() ? Stamp{seen, source_of(0, PartitionId(0))}
+                                                        : stamp_after(seen));
   part.target_time = seen;
   return {};
 }
