@@ -285,9 +285,15 @@ Status OrderDriver::begin_round(Part& part) {
   }
   WEIR_TRY(notice_growth(part));
   follow_growth(part);
-  // If time has only advanced to that millisecond, its records are still to come.
-  part.check.begin(seen == core_.end_of_input().until() ? Stamp{seen, source_of(0, PartitionId(0))}
-                                                        : stamp_after(seen));
+  // If time has only advanced to that millisecond, its records are still to come. The answers of a
+  // foreign-key join are stamped like such records, and cannot wait for them.
+  const Stamp released{seen, source_of(0, PartitionId(0))};
+  const auto holds_answers = [released](Task* task) {
+    return task->order()->is_holding() && task->order()->frontier() >= released;
+  };
+  const bool awaits_input =
+      seen == core_.end_of_input().until() && std::ranges::none_of(part.tasks, holds_answers);
+  part.check.begin(awaits_input ? released : stamp_after(seen));
   part.target_time = seen;
   return {};
 }

@@ -52,6 +52,7 @@ class KeyedFunction {
     while (!timers_.empty() && is_due_before(*timers_.begin(), event)) {
       fire(nullptr);
     }
+    is_certain_ = is_certain_ && !may_fire_before(event);
     // The timers of a processor follow only the operator's time.
     while (node.op != Op::kProcess && !timers_.empty() &&
            *timers_.begin() <= event.time - node.grace) {
@@ -75,7 +76,15 @@ class KeyedFunction {
     }
   }
 
+  bool is_certain() const { return is_certain_; }
+
  private:
+  bool may_fire_before(const Event& event) const {
+    return step_.node.op == Op::kProcess && event.moment == kEndOfInput && !timers_.empty() &&
+           *timers_.begin() <= event.time &&
+           *timers_.begin() + step_.timing.lag <= step_.timing.end + kClosingMargin;
+  }
+
   // A timer precedes the records that are released in its millisecond, except at the end.
   bool is_due_before(Millis timer, const Event& event) const {
     const Moment due = step_.moment_at(timer + step_.node.grace);
@@ -100,6 +109,7 @@ class KeyedFunction {
   Events& results_;
   Number state_ = 0;
   std::set<Millis> timers_;
+  bool is_certain_ = true;
 };
 
 }  // namespace
@@ -143,6 +153,7 @@ Output call_keyed_function(const Step& step) {
   }
   for (auto& [key, function] : keys) {
     function.finish();
+    output.certainty = function.is_certain() ? output.certainty : Certainty::kNothing;
   }
   output.certainty = has_tie_within_key(step.events) ? Certainty::kNothing : output.certainty;
   return output;

@@ -58,7 +58,7 @@ std::vector<bool> have_rows_as_of(const Graph& graph, const Outputs& outputs, Mi
     const Node& node = graph.nodes[index];
     const auto expires = [&](const Event& event) {
       return node.ttl > 0 && !event.value.has_value() && event.time >= to &&
-             event.time <= to + kExpiryMargin;
+             event.time <= to + kClosingMargin;
     };
     have.push_back(
         timings[index].lag == 0 && node.op != Op::kSuppress &&

@@ -157,7 +157,7 @@ const Scenario kScenarios[] = {
        const Texts in = b.from(kIn);
        return closed(in, tens()).select_key(key_of).merge(in);
      },
-     Pauses::kOnlyAtTheEnd},
+     Pauses::kNeverInOffsets},
     {"CopiedAndMergedWithItsInput",
      [](StreamBuilder& b) {
        const Texts in = b.from(kIn);
