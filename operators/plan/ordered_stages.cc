@@ -81,7 +81,8 @@ void cut_branch(Plan& plan, const BranchCut& cut) {
                                      {.name = topic_beside(plan, cut.bypassed, "bypass"),
                                       .layout = ends.layout,
                                       .accepts_any_time = true,
-                                      .ends = ends});
+                                      .ends = ends,
+                                      .is_bypass = true});
   plan.nodes[source].input.feeds_joined_table = wins_ties;
 }
 

@@ -131,6 +131,7 @@ struct RepartitionTopic {
   RecordLayout layout = {};
   bool accepts_any_time = false;   // the changelogs of its reader set the limit instead
   RepartitionFactories ends = {};  // empty if it carries the messages of an operator
+  bool is_bypass = false;          // with_ordered_stages() has added it where branches rejoin
 };
 
 // Nodes that run in one task; those of lanes in a session processor: a source, the lanes

@@ -72,7 +72,8 @@ Result<RecordedEmit> infer_emit(Backend& log, const Plan& plan, const RecordedPl
     return RecordedEmit::kUnknown;
   }
   WEIR_TRY_ASSIGN(const auto has_row, has_newest_row(log, output, before.changelog));
-  if (!has_row.has_value()) {
+  // emit_on_change() or a recreated topic also lack the row, so that is no reason to refuse.
+  if (!has_row.has_value() || (!*has_row && after.emit != RecordedEmit::kOnClose)) {
     return RecordedEmit::kUnknown;
   }
   return *has_row ? RecordedEmit::kOnUpdate : RecordedEmit::kOnClose;

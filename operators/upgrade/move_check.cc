@@ -1,9 +1,12 @@
 #include "operators/upgrade/move_check.h"
 
+#include "operators/plan/graph.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 
 namespace weir::internal {
 
@@ -28,6 +31,53 @@ RowAttribution MoveCheck::rows_of(const RecordedState& state) const {
                         : attribute_rows(parts_.plan, state.name, parts_.accepted);
 }
 
+bool MoveCheck::is_new_bypass(const std::string& topic) const {
+  return before_.find_repartition(topic) == nullptr &&
+         std::ranges::any_of(parts_.plan.repartition_topics, [&](const RepartitionTopic& added) {
+           return added.is_bypass &&
+                  topic_on_log(parts_.plan, after_.application_id, added.name) == topic;
+         });
+}
+
+// Whether the application has only cut the store's sub-topology, and the store's records reach the
+// same tasks as before. Those of a bypass do if it places them as their producers did.
+Result<bool> MoveCheck::stays_after_cut(const StateMove& move) const {
+  const Plan& plan = parts_.plan;
+  const auto is_added = [&](const RecordedPlan::Repartition& topic) {
+    return is_new_bypass(topic.topic);
+  };
+  const auto is_explained = [&](const std::string& topic) {
+    return is_new_bypass(topic) || std::ranges::count(move.before.sources, topic) > 0;
+  };
+  if (std::ranges::none_of(after_.repartitions, is_added) ||
+      !std::ranges::all_of(move.after.sources, is_explained)) {
+    return false;
+  }
+  std::set<NodeId> bypasses;
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    if (std::ranges::count(plan.nodes[id].stores, move.after.name) == 0) {
+      continue;
+    }
+    for (const NodeId source : upstream(plan, id, kWithinTask)) {
+      const PlanNode& node = plan.nodes[source];
+      if (node.kind == NodeKind::kSource &&
+          is_new_bypass(topic_on_log(plan, after_.application_id, node.topics.front()))) {
+        bypasses.insert(topic_ends(plan, node.topics.front(), NodeKind::kSink).front());
+      }
+    }
+  }
+  const auto changes_keys = [&](NodeId sink) {
+    return any_node(plan, upstream(plan, sink, kWithinTask),
+                    [](const PlanNode& node) { return node.traits.changes_keys; });
+  };
+  if (bypasses.empty() || std::ranges::any_of(bypasses, changes_keys)) {
+    return bypasses.empty();
+  }
+  WEIR_TRY_ASSIGN(const std::string foreign,
+                  foreign_partitioner(direct_inputs(before_, move.before), move.partitions));
+  return foreign.empty() && !move.rows.obstacle.empty();  // other rows are checked one by one
+}
+
 Result<StateMove> MoveCheck::describe(const PlanChanges::State& change) {
   StateMove move{change.before, change.after.value_or(change.before), change.upgrade};
   const RecordedState& before = move.before;
@@ -39,7 +89,9 @@ Result<StateMove> MoveCheck::describe(const PlanChanges::State& change) {
   const std::int32_t tasks = move.tasks_before();
   const std::vector<std::string> inputs = direct_inputs(after_, after);
   const bool was_direct = !direct_inputs(before_, before).empty();
-  const bool is_rerouted = was_direct == inputs.empty() && before.sources != after.sources;
+  WEIR_TRY_ASSIGN(const bool stays, stays_after_cut(move));
+  const bool is_rerouted =
+      was_direct == inputs.empty() && before.sources != after.sources && !stays;
   move.redistributes = move.partitions != move.partitions_before || move.partitions != tasks ||
                        (is_rerouted && move.partitions > 1) ||
                        parts_.registry.is_moving(before.changelog);
@@ -110,7 +162,7 @@ Result<std::string> MoveCheck::obstacle(const StateMove& move) const {
     return std::string();  // checked before the move began
   }
   if (direct_inputs(before_, move.before).empty() && move.partitions > 1) {
-    WEIR_TRY_ASSIGN(std::string found, foreign_partitioner(move));
+    WEIR_TRY_ASSIGN(std::string found, foreign_partitioner(inputs, move.partitions));
     if (!found.empty()) {
       return found;
     }
@@ -120,13 +172,14 @@ Result<std::string> MoveCheck::obstacle(const StateMove& move) const {
 }
 
 // State downstream of a repartition says nothing about the producers; their earlier records do.
-Result<std::string> MoveCheck::foreign_partitioner(const StateMove& move) const {
-  for (const std::string& name : direct_inputs(after_, move.after)) {
+Result<std::string> MoveCheck::foreign_partitioner(const std::vector<std::string>& inputs,
+                                                   std::int32_t partitions) const {
+  for (const std::string& name : inputs) {
     WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(parts_.log.admin(), name));
     if (topic && !parts_.registry.has_grown(*topic)) {
-      WEIR_TRY_ASSIGN(const std::string found,
-                      find_misplaced_key(
-                          parts_.log, {.topic = *topic, .group = "", .families = move.partitions}));
+      WEIR_TRY_ASSIGN(
+          const std::string found,
+          find_misplaced_key(parts_.log, {.topic = *topic, .group = "", .families = partitions}));
       if (!found.empty()) {
         return fmt::format("topic {} is not written with the default partitioner", name);
       }

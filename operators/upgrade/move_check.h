@@ -70,7 +70,10 @@ class MoveCheck {
 
  private:
   RowAttribution rows_of(const RecordedState& state) const;
-  Result<std::string> foreign_partitioner(const StateMove& move) const;
+  bool is_new_bypass(const std::string& topic) const;
+  Result<bool> stays_after_cut(const StateMove& move) const;
+  Result<std::string> foreign_partitioner(const std::vector<std::string>& inputs,
+                                          std::int32_t partitions) const;
   UnreadInput unread(const TopicDescription& topic, const RecordedState& state) const;
 
   MigrationParts parts_;

@@ -132,6 +132,18 @@ std::map<std::string, std::set<std::string>> generated_names(const RecordedPlan&
   return inputs;
 }
 
+// A topic that the application adds cuts a sub-topology, whose parts then have fewer inputs.
+bool have_names_shifted(const RecordedPlan& before, const RecordedPlan& after) {
+  const bool may_be_cut = std::ranges::any_of(after.repartitions, [&](const auto& added) {
+    return before.find_repartition(added.topic) == nullptr;
+  });
+  return !std::ranges::equal(
+      generated_names(before), generated_names(after), [&](const auto& old, const auto& now) {
+        return old.first == now.first && (may_be_cut ? std::ranges::includes(old.second, now.second)
+                                                     : old.second == now.second);
+      });
+}
+
 const RecordedState* find_recorded_state(const std::vector<RecordedState>& states,
                                          const RecordedState& kind, const std::string& name) {
   const auto found = std::ranges::find_if(states, [&](const RecordedState& state) {
@@ -184,7 +196,7 @@ class PlanComparison {
         accepted_(accepted),
         old_states_(states_of(before)),
         new_states_(states_of(after)),
-        have_names_shifted_(generated_names(before) != generated_names(after)) {
+        have_names_shifted_(have_names_shifted(before, after)) {
     for (const RecordedState& state : old_states_) {
       follow_columns(state);
     }

@@ -267,10 +267,22 @@ bool StateMigrator::changes_data(const Migration& migration, const RecordedPlan&
     const auto found = std::ranges::find(after, before.changelog, &RecordedState::changelog);
     return found != after.end() && !std::ranges::is_permutation(found->sources, before.sources);
   };
+  // An instance that still writes the later topic directly would overtake the records in the new one.
+  const auto precedes_known_topic = [&](const RecordedPlan::SubTopology& part) {
+    const auto is_added = [&](const std::string& topic) {
+      return next.find_repartition(topic) != nullptr &&
+             recorded_.find_repartition(topic) == nullptr;
+    };
+    return std::ranges::any_of(part.source_topics, is_added) &&
+           std::ranges::any_of(part.sink_topics, [&](const std::string& topic) {
+             return recorded_.find_repartition(topic) != nullptr;
+           });
+  };
   return !migration.states.empty() || !migration.columns.empty() || !migration.handovers.empty() ||
          !migration.successions.empty() || !migration.dropped_topics.empty() ||
          !recorded_.obsolete_topics.empty() ||
-         std::ranges::any_of(states_of(recorded_), changes_sources);
+         std::ranges::any_of(states_of(recorded_), changes_sources) ||
+         std::ranges::any_of(next.sub_topologies, precedes_known_topic);
 }
 
 Result<std::unique_ptr<MigrationLock>> StateMigrator::lock_and_load() {

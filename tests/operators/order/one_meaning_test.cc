@@ -122,6 +122,80 @@ TEST(RejoiningBranches, KeepTheStateOfAnUncutPlan) {
   EXPECT_EQ(world.times_logged("order of arrival"), 0U);
 }
 
+// Numbers the records of each key, in a store whose keys the plan cannot know.
+class Numbering : public Processor<Text, Event, Text, Text> {
+ public:
+  static constexpr KvStore<Text, Number> kNumbers{"numbers"};
+
+  void init(Context& context) override {
+    context_ = &context;
+    numbers_ = context.store(kNumbers);
+  }
+  void process(const Record<Text, Event>& record) override {
+    const Number number = numbers_.get(record.key).value_or(0) + 1;
+    numbers_.put(record.key, number);
+    context_->forward({record.key, std::to_string(number)});
+  }
+
+ private:
+  Context* context_ = nullptr;
+  KeyValueStoreView<Text, Number> numbers_;
+};
+
+Texts numbered(const Events& events) {
+  return events.process([] { return std::make_unique<Numbering>(); }, Numbering::kNumbers);
+}
+
+Texts counted(const Table<Text, Number>& counts) {
+  return counts.to_stream().map_values([](Number count) { return std::to_string(count); });
+}
+
+// Each program numbers the records of the name "x", which both runs send twice.
+void expect_to_continue(const std::function<Texts(StreamBuilder&)>& program) {
+  PipelineWorld world;
+  world.settings.statestore_cache_max_bytes = 0;
+  for (const Text& order : {Text("arrival"), AppOptions().repartition_order}) {
+    StreamBuilder builder({.require_names = false});
+    program(builder)
+        .filter([](const Text& key, const Text&) { return key == "x"; })
+        .to(kTextOutput);
+    world.settings.repartition_order = order;
+    const Timestamp time = order == "arrival" ? 0 : 2;
+    const Topology topology = std::move(builder).build();
+    EXPECT_THAT(internal::with_ordered_stages(topology, {}).describe(), HasSubstr("-bypass-"));
+    ASSERT_TRUE(succeeds(world.run(topology, {at(fmt::format("a{}", time), "x", time),
+                                              at(fmt::format("b{}", time), "x", time + 1)})));
+    world.stop();
+  }
+  EXPECT_THAT(world.output(), ElementsAre("x=1", "x=2", "x=3", "x=4"));
+}
+
+TEST(RejoiningBranches, KeepTheStoreOfAProcessorBesideTheBypass) {
+  expect_to_continue([](StreamBuilder& builder) {
+    const Events events = builder.from(kEvents, &Event::at).distinct("seen", hours(1));
+    return numbered(events.select_key(&Event::name).repartition("names"))
+        .merge(events.map_values(&Event::name));
+  });
+}
+
+TEST(RejoiningBranches, KeepTheStoreOfAProcessorBehindTheBypass) {
+  expect_to_continue([](StreamBuilder& builder) {
+    const Events events = builder.from(kEvents, &Event::at);
+    return numbered(events.select_key(&Event::name).repartition("names").merge(events));
+  });
+}
+
+TEST(RejoiningBranches, KeepStoresWithGeneratedNames) {
+  expect_to_continue([](StreamBuilder& builder) {
+    const Events events = builder.from(kEvents, &Event::at);
+    const Texts others = builder.from(kOtherEvents, &Event::at).map_values(&Event::name);
+    return counted(events.group_by(&Event::name).count())
+        .merge(events.map_values(&Event::name))
+        .merge(others)
+        .distinct("once", hours(1), [](const Text& value) { return value; });
+  });
+}
+
 TEST(RejoiningBranches, AreCutOnlyIfOrderMatters) {
   StreamBuilder builder;
   const Events events = builder.from(kEvents);

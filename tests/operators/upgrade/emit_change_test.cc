@@ -84,8 +84,14 @@ class EmitChange : public ::testing::TestWithParam<bool> {
 };
 INSTANTIATE_TEST_SUITE_P(OlderData, EmitChange, ::testing::Bool());
 
-TEST_P(EmitChange, RefusesToRemoveItUntilTheWindowsAreClosed) {
+TEST_P(EmitChange, DoesNotRemoveItSilentlyUntilTheWindowsAreClosed) {
   deploy(windows(Emit::kOnClose));
+  if (GetParam()) {  // the missing result could also be one that emit_on_change() has left out
+    const testing::CapturedLog log;
+    world().run(windows(Emit::kOnUpdate));
+    EXPECT_THAT(log.text(), HasSubstr("did not record when store windows emits"));
+    return;
+  }
   EXPECT_THAT(world().refusal(windows(Emit::kOnUpdate)),
               HasSubstr("store windows: Emit::kOnClose was removed"));
   EXPECT_EQ(finish(world(), windows(Emit::kOnClose)), std::vector<Long>{2});
