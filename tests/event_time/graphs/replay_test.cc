@@ -235,15 +235,15 @@ void check_seeds(const Check& check, std::uint64_t usual, Mode mode) {
 }
 
 TEST(GraphReplays, GiveTheFilteredResultsOfTheWholeRunForARange) {
-  check_seeds(check_range, seeds_for_all_forms(), Mode::kReplay);
+  check_seeds(check_range, 2 * seeds_for_all_forms(), Mode::kReplay);
 }
 
 TEST(GraphReplays, ReportExactlyTheResultsThatAChangedFunctionAlters) {
-  check_seeds(check_comparison, 24, Mode::kService);
+  check_seeds(check_comparison, 45, Mode::kService);
 }
 
 TEST(GraphReplays, LeaveARenamedTopicUntouched) {
-  check_seeds(check_renaming, 12, Mode::kService);
+  check_seeds(check_renaming, 24, Mode::kService);
 }
 
 }  // namespace
