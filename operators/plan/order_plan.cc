@@ -3,6 +3,7 @@
 #include "operators/plan/graph.h"
 #include "operators/plan/release_plan.h"
 #include "operators/plan/table_updates.h"
+#include "operators/plan/tie_ranks.h"
 
 #include <weir/operators/internal/column_list.h>
 
@@ -44,7 +45,7 @@ class OrderPlanner {
   }
 
   OrderPlan run() {
-    rank_topics();
+    order_.ranks = tie_ranks(plan_);
     while (add_topics()) {
     }
     connect_parts();
@@ -64,22 +65,6 @@ class OrderPlanner {
   }
 
  private:
-  void rank_topics() {
-    std::set<std::string> tables;
-    std::set<std::pair<bool, std::string>> sorted;
-    for (const SubTopology& part : plan_.sub_topologies) {
-      tables.insert(part.table_topics.begin(), part.table_topics.end());
-    }
-    for (const SubTopology& part : plan_.sub_topologies) {
-      for (const std::string& topic : part.source_topics) {
-        sorted.emplace(!tables.contains(topic), topic);
-      }
-    }
-    for (const auto& [is_stream, topic] : sorted) {
-      order_.ranks.emplace(topic, order_.ranks.size());
-    }
-  }
-
   // The source nodes that read the repartition topic that the node writes.
   std::vector<NodeId> readers_of(NodeId id) const {
     return plan_.nodes[id].kind == NodeKind::kSink ? successors(plan_, id, kAcrossTasks)

@@ -38,15 +38,17 @@ std::size_t PartitionGroup::add_partition(Timestamp partition_time, InvalidTimes
   return fifos_.size() - 1;
 }
 
-void PartitionGroup::prefer(std::size_t partition) {
+void PartitionGroup::prefer(std::size_t partition, std::size_t rank) {
   std::erase(tie_order_, partition);
-  tie_order_.insert(tie_order_.begin() + preferred_++, partition);
+  fifos_[partition].rank = rank;
+  const auto rank_of = [this](std::size_t other) { return fifos_[other].rank; };
+  tie_order_.insert(std::ranges::upper_bound(tie_order_, rank, {}, rank_of), partition);
 }
 
 void PartitionGroup::follow(std::size_t partition, std::size_t sibling) {
   std::erase(tie_order_, partition);
   const auto at = std::ranges::find(tie_order_, sibling);
-  preferred_ += at - tie_order_.begin() < preferred_ ? 1 : 0;
+  fifos_[partition].rank = fifos_[sibling].rank;
   tie_order_.insert(at + 1, partition);
 }
 

@@ -35,8 +35,9 @@ class PartitionGroup {
   std::size_t add_partition(Timestamp partition_time,
                             InvalidTimestamp policy = InvalidTimestamp::kFail,
                             const InputFractions* fractions = nullptr);
-  // On equal timestamps, this partition precedes those that are not preferred.
-  void prefer(std::size_t partition);
+  // On equal timestamps, this partition precedes those that are not preferred, and the
+  // preferred ones with a higher rank.
+  void prefer(std::size_t partition, std::size_t rank);
   // On equal timestamps, this new partition comes right after `sibling`.
   void follow(std::size_t partition, std::size_t sibling);
   std::size_t size() const { return fifos_.size(); }
@@ -118,6 +119,7 @@ class PartitionGroup {
     std::deque<RecordBlock> blocks;  // none is used up
     std::size_t head = 0;            // index in the first block
     std::size_t buffered = 0;
+    std::size_t rank = SIZE_MAX;  // unless it is preferred
     bool awaited = false;
     bool is_blocked = false;
     Offset cleared_end = kNoOffset;
@@ -145,7 +147,6 @@ class PartitionGroup {
 
   std::vector<Fifo> fifos_;
   std::vector<std::size_t> tie_order_;
-  std::ptrdiff_t preferred_ = 0;
   bool is_stalled_ = false;
   Timestamp stream_time_ = kNoTimestamp;
 };

@@ -1,6 +1,7 @@
 #include "operators/task/task.h"
 
 #include "operators/plan/record_path.h"
+#include "operators/plan/tie_ranks.h"
 #include "operators/task/task_builder.h"
 
 #include <weir/runtime/assert.h>
@@ -307,7 +308,7 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   if (sibling != 0) {
     fifos_.follow(index, sibling - 1);
   } else if (source->node->input.feeds_joined_table) {
-    fifos_.prefer(index);
+    fifos_.prefer(index, tie_ranks(*parts_.plan).at(*source->planned_topic));
   }
   if (order_ != nullptr) {
     const std::string& topic = *source->planned_topic;
