@@ -69,13 +69,15 @@ class WindowedJoin : public JoinOperator {
       return {};
     };
     Status joined;
-    WEIR_TRY(windows_[other].fetch(record.key.bytes,
-                                   {.from = shift_time(timestamp, -spec_.reach_ms[other]),
-                                    .to = window_end(record.side, timestamp)},
-                                   [&](const state::TimedRow& row) {
-                                     joined = join_row(row);
-                                     return joined.ok();
-                                   }));
+    const Timestamp from = std::max(shift_time(timestamp, -spec_.reach_ms[other]),
+                                    std::min(windows_[other].visible_from(), needed_from()));
+    WEIR_TRY(windows_[other].fetch(
+        record.key.bytes,
+        {.from = from, .to = window_end(record.side, timestamp), .includes_expired = true},
+        [&](const state::TimedRow& row) {
+          joined = join_row(row);
+          return joined.ok();
+        }));
     return joined;
   }
 
@@ -90,10 +92,22 @@ class WindowedJoin : public JoinOperator {
     return std::max<Timestamp>(0, shift_time(timestamp, spec_.reach_ms[side]));
   }
 
+  // At the end of the input, the last results of one side can be far ahead of what the other still
+  // withholds. The stores must not expire their rows by those.
+  Timestamp needed_from() const {
+    return clock_.is_limited() ? shift_time(time_, -spec_.retention_ms()) : INT64_MAX;
+  }
+
   const StreamJoinSpec& spec_;
   Timestamp& time_;
   std::unique_ptr<ErasedSerde> key_;
   std::array<std::unique_ptr<ErasedSerde>, 2> values_;
+
+  void retain_rows() const {
+    for (const state::WindowByteStore& rows : windows_) {
+      rows.retain_from(needed_from());
+    }
+  }
 
  private:
   Status receive(const Arrival& record, const Flow& flow) {
@@ -102,6 +116,7 @@ class WindowedJoin : public JoinOperator {
       return {};
     }
     WEIR_TRY(join(record, flow));
+    retain_rows();
     if (record.key.object == nullptr) {
       return {};
     }
@@ -112,7 +127,8 @@ class WindowedJoin : public JoinOperator {
     const Timestamp timestamp = flow.record.timestamp;
     WEIR_TRY_ASSIGN(const bool is_stored,
                     windows_[record.side].put(record.key.bytes, timestamp, value, timestamp));
-    if (!is_stored || shift_time(window_end(record.side, timestamp), spec_.grace_ms) < time_) {
+    const Timestamp last_partner = std::max(timestamp, window_end(record.side, timestamp));
+    if (!is_stored || shift_time(last_partner, spec_.grace_ms) < time_) {
       site_.task.late_records().add(
           {LateKind::kJoin, spec_.window_stores[record.side], time_ - timestamp, spec_.grace_ms});
     }
@@ -142,6 +158,7 @@ class TwoStreamJoin final : public WindowedJoin {
   }
 
   bool init() override {
+    retain_rows();
     if (unmatched_.has_value()) {
       check(unmatched_->load(*committed_trigger_));
     }

@@ -2,6 +2,7 @@
 
 #include "operators/join/join_operator.h"
 
+#include <algorithm>
 #include <array>
 #include <string>
 
@@ -16,7 +17,10 @@ struct StreamJoinSpec : JoinSpec {
   std::array<std::string, 2> window_stores = {};  // equal in a self-join with one store
   std::string unmatched_store = {};               // empty if no record waits for a partner
 
-  std::int64_t retention_ms() const { return reach_ms[0] + reach_ms[1] + grace_ms; }
+  // With a negative bound, a record must still wait for the whole of the other one.
+  std::int64_t retention_ms() const {
+    return std::max({reach_ms[0] + reach_ms[1], reach_ms[0], reach_ms[1]}) + grace_ms;
+  }
 };
 
 FactoryPtr stream_join_factory(const StreamJoinSpec& spec);

@@ -102,7 +102,7 @@ class StreamJoinPlan {
     StoreDeclaration store = input.rows;
     store.schema = {.kind = state::StoreKind::kWindowWithDuplicates,
                     .retention_ms = spec_.retention_ms(),
-                    .window_size_ms = spec_.retention_ms() - spec_.grace_ms,
+                    .window_size_ms = spec_.reach_ms[kLeftSide] + spec_.reach_ms[kRightSide],
                     .has_strict_retention = options_.strict_retention};
     const NodeId id = planner_.add_step({parent}, window_names_[side]);
     planner_.builder().add_store(id, spec_.window_stores[side], store, false);

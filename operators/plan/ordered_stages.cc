@@ -1,5 +1,6 @@
 #include "operators/plan/ordered_stages.h"
 
+#include "operators/calendar/window_shape.h"
 #include "operators/plan/branch_cuts.h"
 #include "operators/plan/graph.h"
 #include "operators/plan/order_plan.h"
@@ -7,6 +8,7 @@
 #include "operators/plan/time_plan.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/window_node.h>
 
 #include <fmt/format.h>
 
@@ -127,7 +129,7 @@ void sort_inputs_of_lanes(Plan& plan) {
 }
 
 // A store expires its rows by the latest one, which can be ahead of its operator's time by the lag.
-// Kafka Streams' retention of a stream join omits the millisecond in which its window ends.
+// Kafka Streams' retention of a stream join or a sliding window omits its last millisecond.
 void extend_retention(Plan& plan) {
   const std::vector<NodeTiming> timings = plan_timing(plan);
   std::map<std::string, std::int64_t> lags;
@@ -140,7 +142,8 @@ void extend_retention(Plan& plan) {
     }
     for (const std::string& store : node.stores) {
       lags[store] = std::max(lags[store], lag_ms);
-      if (node.op == Operator::kJoinStep) {
+      if (node.op == Operator::kJoinStep ||
+          (node.windows != nullptr && node.windows->shape->kind == WindowKind::kSliding)) {
         extra[store] = 1;
       }
     }
