@@ -285,15 +285,15 @@ Status OrderDriver::begin_round(Part& part) {
   }
   WEIR_TRY(notice_growth(part));
   follow_growth(part);
-  // If time has only advanced to that millisecond, its records are still to come. The answers of a
-  // foreign-key join are stamped like such records, and cannot wait for them.
-  const Stamp released{seen, source_of(0, PartitionId(0))};
-  const auto holds_answers = [released](Task* task) {
-    return task->order()->is_holding() && task->order()->frontier() >= released;
-  };
-  const bool awaits_input =
-      seen == core_.end_of_input().until() && std::ranges::none_of(part.tasks, holds_answers);
-  part.check.begin(awaits_input ? released : stamp_after(seen));
+  // More records of the last millisecond may come, and can be sorted if they have finer times.
+  Stamp needed{seen, source_of(0, PartitionId(0))};
+  bool is_open = seen == core_.end_of_input().until();
+  for (Task* task : part.tasks) {
+    const Stamp own = task->order()->needed_frontier();
+    is_open = is_open || is_fractional(own);
+    needed = wants_frontier(task) ? std::max(needed, own) : needed;
+  }
+  part.check.begin(is_open ? needed : stamp_after(seen));
   part.target_time = seen;
   return {};
 }

@@ -42,6 +42,10 @@ std::uint64_t source_of(std::size_t topic_rank, PartitionId partition);
 // Beyond 16,384 partitions, sources share a value. Requires: nanos > 0.
 std::uint64_t fractional_source(std::uint64_t source, std::int32_t nanos);
 
+inline bool is_fractional(Stamp stamp) {
+  return stamp.tie >> 63U != 0;
+}
+
 // What the header of a repartition record says.
 struct Place {
   Stamp stamp = kUnstamped;

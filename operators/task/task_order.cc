@@ -68,6 +68,14 @@ bool TaskOrder::is_holding() const {
          }));
 }
 
+Stamp TaskOrder::needed_frontier() const {
+  Stamp needed = fifos_.empty() ? last_.successor() : stamp_after(seen_);
+  for (const Input& input : inputs_) {
+    needed = input.held.empty() ? needed : std::max(needed, input.held.highest().successor());
+  }
+  return needed;
+}
+
 void TaskOrder::offer(Stamp frontier, std::vector<Offset> ends) {
   offer_ = Offer{frontier, std::move(ends)};
   accept_offer();

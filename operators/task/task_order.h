@@ -68,6 +68,9 @@ class TaskOrder {
   // The input has reached this time without a record.
   void announce(Timestamp time) { seen_ = std::max(seen_, time); }
   Stamp frontier() const { return frontier_; }
+  // The lowest frontier that passes all its records, which does not end their millisecond if its
+  // inputs are ordered.
+  Stamp needed_frontier() const;
   // Whether it has records that need a higher frontier.
   bool is_holding() const;
   // Every record below `frontier` is below these offsets of the inputs. The frontier applies once

@@ -32,5 +32,14 @@ TEST(Graphs, GiveTheSerialResultsInAReplay) {
   check_runs(Mode::kReplay);
 }
 
+// Two records are the size of a sliding window apart. Timers fire at the end of the input, long
+// after the sessions that are joined with them. A millisecond is split between two writes.
+TEST(Graphs, GiveTheSerialResultsInRareCases) {
+  Checker checker(compare_with_reference);
+  for (const std::uint64_t seed : {1079U, 1272U, 1588U}) {
+    checker.expect_to_pass(generate_graph(seed), draw_run(seed, Mode::kService));
+  }
+}
+
 }  // namespace
 }  // namespace weir::test::graphs::equal_results_test

@@ -251,6 +251,40 @@ TEST(RejoiningBranches, CannotSeparateATableFromItself) {
   EXPECT_THAT(order_of(std::move(builder)).unordered, ElementsAre(Key("second-repartition")));
 }
 
+// The topic "events" is also that of a table, and its name comes first.
+TEST(EqualTimes, PutATableBeforeAStreamThatFeedsAnotherTable) {
+  for (const bool is_regrouped : {false, true}) {
+    StreamBuilder builder;
+    const Events events = builder.from(kEvents, &Event::at);
+    events
+        .join("rows", builder.table_from(kOtherEvents, "others", &Event::at),
+              [](const Event& /*event*/, const Event& row) { return row.name; })
+        .to(kTextOutput);
+    const auto counts = (is_regrouped ? events.group_by(&Event::name) : events.group_by_key());
+    events.join("counted", counts.count("counts"), [](const Event&, Number n) { return n; });
+    PipelineWorld world;
+    EventInput older = at("k", "older", 0);
+    EventInput equal = at("k", "equal", 1);
+    older.topic = equal.topic = "others";
+    ASSERT_TRUE(succeeds(world.run(std::move(builder).build(), {older, at("k", "x", 1), equal})));
+    EXPECT_THAT(world.output(), ElementsAre("k=equal")) << is_regrouped;
+  }
+}
+
+TEST(NegativeJoinBounds, KeepARecordForTheWholeWindow) {
+  StreamBuilder builder;
+  const Events events = builder.from(kEvents, &Event::at);
+  const auto pair = [](const Event& one, const Event& next) { return one.name + next.name; };
+  events.join(events, JoinWindows(-hours(1), hours(8), kNoGrace), pair, {.name = "next"})
+      .to(kTextOutput);
+  PipelineWorld world;
+  ASSERT_TRUE(
+      succeeds(world.run(std::move(builder).build(), {at("k", "a", 0), at("k", "b", 8 * kHour)})));
+  world.stop();
+  EXPECT_THAT(world.output(), ElementsAre("k=ab"));
+  EXPECT_EQ(world.times_logged("late"), 0U) << world.log.text();
+}
+
 TEST(LanesBehindLanes, KeepTheirInputIfItIsAlsoAnOutput) {
   const auto pass = [](const Record<Text, Text>& record, auto& lane) {
     lane.forward(record);
