@@ -275,15 +275,15 @@ class Runs(ReaderCase):
         self.assertEqual(self.values("hourly", HEADER, *SKIP), [])
 
     def test_writing_beside_a_running_application(self) -> None:
-        path = self.file("in", "a\n")
-        self.run_program("lines", "--load", path)
+        path = self.file("in", '{"k":"a"}\n')
+        self.run_program("lines", "--load", path, "--key", "k", "--partitions", "2")
         self.assertNotIn("is running", self.stderr)
         self.weir("topic", "create", "out")
         service = subprocess.Popen(self.command("lines", "-q"))
         self.addCleanup(service.wait, TIMEOUT)
         self.addCleanup(service.terminate)
         wait_until(self.stored)
-        self.run_program("lines", "--load", path, "-q")
+        self.run_program("lines", "--load", path, "--key", "k", "-q")
         self.assert_said("application job is running")
         self.produced("--records", "/", stdin=b"[{},{},", code=1)
         self.assert_said("at offsets 0 to 1 of partition 0")

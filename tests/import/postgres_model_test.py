@@ -176,6 +176,7 @@ class Revenue(ImportCase):
             self.wait_while_running(process, lambda row=f"c{number}|450": row in self.derived_rows())
             self.stop(process)
             self.assertEqual(process.errors().count(f"because no import of this program writes topic {topic}"), 1)
+            self.assertIn("import shop still writes topic shop.public.customers", process.errors())
 
     def test_steps_pause_while_a_second_instance_runs(self):
         self.record_states("--partitions", "2")

@@ -12,6 +12,7 @@
 #include <weir/main.h>
 #include <weir/operators/internal/service_plan.h>
 #include <weir/operators/internal/user_topics.h>
+#include <weir/runtime/logger.h>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -84,11 +85,10 @@ Result<Topology> rename_topics(const Topology& topology, const AppOptions& defau
     rename(job.export_options.dead_letter_topic);
     for (const auto& [name, other] : *names) {
       if (runs_jobs && job.source != nullptr && name.starts_with(job.import_options.name + ".")) {
-        return Error(
-            Errc::kInvalidArgument,
-            fmt::format("topic '{}' cannot be renamed, because import {} would still write "
-                        "it; give the import another name in the program",
-                        name, job.import_options.name));
+        WEIR_WARN(
+            "import {} still writes topic {}, although the pipeline reads {}; to leave it "
+            "untouched, give the import another name in the program",
+            job.import_options.name, name, other);
       }
     }
   }
