@@ -46,6 +46,37 @@ std::string missed_updates_warning(const Plan& plan, NodeId stream) {
   return {};
 }
 
+void add_node_warnings(const Plan& plan, const OrderPlan& order, NodeId id, std::int32_t tasks,
+                       std::vector<std::string>& warnings) {
+  const PlanNode& node = plan.nodes[id];
+  if (!node.warning.empty()) {
+    warnings.push_back(fmt::format("operator '{}': {}", node.name, node.warning));
+  }
+  if (const auto inexact = order.inexact.find(id);
+      inexact != order.inexact.end() && (tasks > 1 || !inexact->second.needs_several_tasks)) {
+    warnings.push_back(fmt::format("the results of {} can differ between runs: {}",
+                                   operator_text(node), inexact->second.reason));
+  }
+  if (std::string missed = node.op == Operator::kToStream ? missed_updates_warning(plan, id) : "";
+      !missed.empty()) {
+    warnings.push_back(std::move(missed));
+  }
+  if (node.follows_key_change && tasks > 1) {
+    warnings.push_back(
+        fmt::format("{} follows a change of the key, so the state of a key can be split over {} "
+                    "partitions; use group_by_key().process(), or call repartition() or "
+                    "assume_partitioned() before the processor",
+                    operator_text(node), tasks));
+  }
+  if (node.traits.takes_events && receives_updates(plan, id)) {
+    warnings.push_back(fmt::format(
+        "{} takes each update of a table as a new event, so its results include outdated "
+        "values; call top(), group_by() or join() on the table itself, or declare the intent "
+        "with to_stream(weir::kUpdatesAsEvents)",
+        operator_text(node)));
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> plan_warnings(const Plan& plan, const OrderPlan& order,
@@ -53,35 +84,7 @@ std::vector<std::string> plan_warnings(const Plan& plan, const OrderPlan& order,
   std::vector<std::string> warnings;
   for (std::size_t part = 0; part < task_counts.size(); ++part) {
     for (const NodeId id : plan.sub_topologies[part].nodes) {
-      const PlanNode& node = plan.nodes[id];
-      if (!node.warning.empty()) {
-        warnings.push_back(fmt::format("operator '{}': {}", node.name, node.warning));
-      }
-      if (const auto inexact = order.inexact.find(id);
-          inexact != order.inexact.end() &&
-          (task_counts[part] > 1 || !inexact->second.needs_several_tasks)) {
-        warnings.push_back(fmt::format("the results of {} can differ between runs: {}",
-                                       operator_text(node), inexact->second.reason));
-      }
-      if (std::string missed =
-              node.op == Operator::kToStream ? missed_updates_warning(plan, id) : "";
-          !missed.empty()) {
-        warnings.push_back(std::move(missed));
-      }
-      if (node.follows_key_change && task_counts[part] > 1) {
-        warnings.push_back(fmt::format(
-            "{} follows a change of the key, so the state of a key can be split over {} "
-            "partitions; use group_by_key().process(), or call repartition() or "
-            "assume_partitioned() before the processor",
-            operator_text(node), task_counts[part]));
-      }
-      if (node.traits.takes_events && receives_updates(plan, id)) {
-        warnings.push_back(fmt::format(
-            "{} takes each update of a table as a new event, so its results include outdated "
-            "values; call top(), group_by() or join() on the table itself, or declare the intent "
-            "with to_stream(weir::kUpdatesAsEvents)",
-            operator_text(node)));
-      }
+      add_node_warnings(plan, order, id, task_counts[part], warnings);
     }
   }
   return warnings;

@@ -1,11 +1,14 @@
 #include "tests/streams_cases/app_runner.h"
 
+#include "operators/calendar/window_shape.h"
+#include "operators/plan/plan.h"
 #include "tests/streams_cases/record_lines.h"
 #include "tests/streams_cases/topologies.h"
 #include "tests/streams_cases/window_defects.h"
 
 #include <weir/log/embedded_log.h>
 #include <weir/operators/app.h>
+#include <weir/operators/internal/window_node.h>
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/manual_executor.h>
 #include <weir/runtime/testing/memory_file_system.h>
@@ -40,10 +43,17 @@ AppOptions app_options_of(const testing::TopologyTestDriver::Options& driver) {
   return options;
 }
 
+// In event-time order, a time limit releases before the record that reaches it, and the others keep
+// their last millisecond. tests/event_time/graphs has the reference for that.
+bool differs_in_time_order(const internal::PlanNode& node) {
+  return node.op == internal::Operator::kRateLimit || node.op == internal::Operator::kStreamJoin ||
+         (node.windows != nullptr && node.windows->shape->kind == internal::WindowKind::kSliding);
+}
+
 class AppCaseRun {
  public:
-  AppCaseRun(const Case& c, Built built)
-      : case_(c), options_(app_options_of(built.driver)), topology_(std::move(built.topology)) {}
+  AppCaseRun(const Case& c, AppOptions options, Topology topology)
+      : case_(c), options_(std::move(options)), topology_(std::move(topology)) {}
 
   // Without a record cache, the whole input is a backlog. With one, the recording flushed it after
   // each record, so each is committed before the next is sent.
@@ -189,11 +199,18 @@ CaseResult run_case_in_app(const Case& c) {
     return {is_skipped ? Outcome::kSkipped : Outcome::kFailed, built.error().message()};
   }
   const Case expected = without_window_defects(c);
-  if (const Status done = AppCaseRun(expected, std::move(*built)).run(); !done.ok()) {
+  AppOptions options = app_options_of(built->driver);
+  std::string difference = expected.difference;
+  Status done = AppCaseRun(expected, options, built->topology).run();
+  if (!done.ok() && std::ranges::any_of(built->topology.plan().nodes, differs_in_time_order)) {
+    difference = "equal only with weir.repartition.order=arrival";
+    options.repartition_order = "arrival";
+    done = AppCaseRun(expected, options, built->topology).run();
+  }
+  if (!done.ok()) {
     return {Outcome::kFailed, "  " + done.error().message()};
   }
-  return {expected.difference.empty() ? Outcome::kPassed : Outcome::kDifferent,
-          expected.difference};
+  return {difference.empty() ? Outcome::kPassed : Outcome::kDifferent, difference};
 }
 
 }  // namespace weir::streams_cases

@@ -89,6 +89,7 @@ Result<std::map<Timestamp, TimeCut>> find_cuts(HistoryLog& history,
   for (const auto& stored : history.stored_offsets()) {
     const TopicPartition& partition = stored.first;
     std::vector<TimeCut::Partition*> parts;  // in the order of `cuts`
+    parts.reserve(times.size());
     for (const Timestamp time : times) {
       parts.push_back(&cuts[time].partitions[partition]);
     }
@@ -131,7 +132,7 @@ Status hide_unreadable_from(HistoryLog& history, Timestamp time, const TimeCut& 
       if (!is_beyond || record.value.is_null() || found.size() >= kHiddenMax) {
         return {};
       }
-      const Status read = topic.probe(record, {partition}, &serdes).status();
+      Status read = topic.probe(record, {partition}, &serdes).status();
       if (read.ok() || is_serde_outage(read.error().code())) {
         return read;
       }
