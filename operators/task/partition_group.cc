@@ -101,6 +101,7 @@ void PartitionGroup::reset(std::size_t partition) {
   const Fifo before = std::exchange(fifos_[partition], Fifo());
   fifos_[partition].policy = before.policy;
   fifos_[partition].fractions = before.fractions;
+  fifos_[partition].rank = before.rank;
 }
 
 std::span<const RecordView> PartitionGroup::takeable(const Fifo* fifo, bool only_cleared) {
