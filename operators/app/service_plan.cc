@@ -86,7 +86,9 @@ Result<Topology> plan_for_service(const Topology& topology, const AppOptions& op
   if (!spared.has_value()) {
     return topology;
   }
-  const Result<bool> takes = takes_handover(input, *spared, options, log, new_ones);
+  const Result<bool> takes =
+      takes_handover(input, *spared, options, log,
+                     topics.has_rejoining_branches ? NewApplications::kKeepTopics : new_ones);
   if (!takes.ok() && is_retriable(takes.error().code())) {
     return takes.error();
   }

@@ -48,6 +48,7 @@ class OrderPlanner {
     order_.ranks = tie_ranks(plan_);
     while (add_topics()) {
     }
+    order_.branches = branch_ranks(plan_, order_.topics);
     connect_parts();
     find_reread_topics();
     plan_releases(plan_, order_);

@@ -63,6 +63,8 @@ struct OrderPlan {
   std::set<std::string> topics;
   // Of all source topics: decides between records of equal time. Joined tables come first.
   std::map<std::string, std::size_t> ranks;
+  // See branch_ranks(). Between records of one stamp, these come before `ranks`.
+  std::map<std::string, std::size_t> branches;
   std::vector<Part> parts;           // by sub-topology
   std::vector<NodeRelease> nodes;    // by NodeId
   std::vector<std::size_t> part_of;  // by NodeId

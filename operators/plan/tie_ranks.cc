@@ -43,6 +43,16 @@ std::map<std::string, Topics> predecessors_of_topics(const Plan& plan) {
   return earlier;
 }
 
+// Appends the nodes that `id` reaches, depth first.
+void visit_depth_first(const Plan& plan, NodeId id, std::vector<NodeId>& visited) {
+  if (!contains(visited, id)) {
+    visited.push_back(id);
+    for (const NodeId next : successors(plan, id, kAcrossTasks)) {
+      visit_depth_first(plan, next, visited);
+    }
+  }
+}
+
 }  // namespace
 
 std::map<std::string, std::size_t> tie_ranks(const Plan& plan) {
@@ -70,6 +80,30 @@ std::map<std::string, std::size_t> tie_ranks(const Plan& plan) {
     }
     ranks.emplace(next->second, ranks.size());
     left.erase(next);
+  }
+  return ranks;
+}
+
+std::map<std::string, std::size_t> branch_ranks(const Plan& plan, const Topics& topics) {
+  std::map<std::string, std::size_t> ranks;
+  for (NodeId input = 0; input < plan.nodes.size(); ++input) {
+    std::vector<NodeId> reached;
+    if (plan.nodes[input].kind == NodeKind::kSource && !plan.nodes[input].is_internal) {
+      visit_depth_first(plan, input, reached);
+    }
+    for (const SubTopology& part : plan.sub_topologies) {
+      std::vector<NodeId> readers = reached;
+      std::erase_if(readers, [&](NodeId id) {
+        const PlanNode& node = plan.nodes[id];
+        return node.kind != NodeKind::kSource || !node.is_internal ||
+               !topics.contains(node.topics.front()) || !contains(part.nodes, id);
+      });
+      for (std::size_t i = 0; readers.size() > 1 && i < readers.size(); ++i) {
+        const PlanNode& reader = plan.nodes[readers[i]];
+        ranks.emplace(reader.topics.front(),
+                      reader.input.feeds_joined_table ? 0 : ranks.size() + 1);
+      }
+    }
   }
   return ranks;
 }

@@ -87,8 +87,10 @@ UserTopics user_topics(const Topology& topology) {
   const Plan& plan = topology.plan();
   UserTopics topics;
   topics.has_stores = !plan.stores.empty();
+  const OrderPlan order = plan_order(with_ordered_stages(topology, {}).plan());
+  topics.has_rejoining_branches = !order.branches.empty();
   topics.merges_partitions =
-      (!plan_order(with_ordered_stages(topology, {}).plan()).topics.empty() ||
+      (!order.topics.empty() ||
        std::ranges::count(plan.nodes, Operator::kLimitedAggregate, &PlanNode::op) > 0) &&
       std::ranges::all_of(plan.repartition_topics,
                           [](const RepartitionTopic& topic) { return topic.partitions == 0; });

@@ -315,6 +315,7 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
     TaskOrder::InputOptions options{source->topic,
                                     source_of(parts_.order->ranks.at(topic), id().partition),
                                     parts_.order->topics.contains(topic)};
+    options.branch = parts_.order->branches.contains(topic) ? parts_.order->branches.at(topic) : 0;
     if (parts_.order->tie_users.contains(topic) && parts_.warnings != nullptr) {
       options.ties.emplace(*parts_.plan, parts_.order->tie_users.at(topic), *parts_.warnings);
     }

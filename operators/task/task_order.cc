@@ -17,10 +17,12 @@ Stamp merge_key(Stamp stamp, Timestamp timestamp, std::uint64_t source) {
 }  // namespace
 
 void TaskOrder::add_input(const InputOptions& options) {
-  const auto source = [this](std::size_t index) { return inputs_[index].options.source; };
+  const auto rank = [this](std::size_t index) {
+    return std::pair(inputs_[index].options.branch, inputs_[index].options.source);
+  };
   const std::size_t index = inputs_.size();
   inputs_.push_back({.options = options, .time = fifos_.partition_time(index)});
-  tie_order_.insert(std::ranges::upper_bound(tie_order_, options.source, {}, source), index);
+  tie_order_.insert(std::ranges::upper_bound(tie_order_, rank(index), {}, rank), index);
 }
 
 void TaskOrder::start(std::size_t input, Offset position, LeaderEpoch epoch,

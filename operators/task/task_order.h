@@ -41,6 +41,7 @@ class TaskOrder {
     std::uint64_t source = 0;
     bool is_ordered = false;
     std::optional<TieWatch> ties = {};
+    std::size_t branch = 0;  // of inputs whose records have equal stamps, the lowest comes first
   };
 
   // Borrows `fifos`, which has an entry for every input, and `late`.

@@ -27,7 +27,8 @@ void divide_by_key(FilePlan& plan, const std::string& input, const Selection& se
 
 void avoid_repartitions(FilePlan& plan, const std::vector<InputSource>& sources,
                         const Selection& selection) {
-  if (std::ranges::any_of(sources,
+  if (plan.trial.topics.has_rejoining_branches ||
+      std::ranges::any_of(sources,
                           [](const InputSource& source) { return source.file.keeps_order; })) {
     return;
   }

@@ -87,7 +87,8 @@ Trial Replay::direct_trial() const {
   const bool needs_one_task =
       options.num_stream_threads == 1 || internal::repartitions_only_to_count(direct.topology);
   if (history_->stored_offsets().size() == 1 && needs_one_task &&
-      options.dead_letter_topic.empty() && !internal::may_skip_records(options)) {
+      !direct.topics.has_rejoining_branches && options.dead_letter_topic.empty() &&
+      !internal::may_skip_records(options)) {
     const std::string& input = history_->stored_offsets().begin()->first.topic;
     direct.topology =
         internal::with_handovers(trial_.topology, input, false).value_or(trial_.topology);

@@ -9,6 +9,7 @@
 #include "apps/lib/main/read_command.h"
 #include "apps/lib/main/replay_command.h"
 
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/main.h>
 #include <weir/operators/internal/service_plan.h>
 #include <weir/operators/internal/user_topics.h>
@@ -31,6 +32,17 @@ int report_file_error(const std::string& program, const Error& error) {
   return cli::report(program.c_str(), Error(code, cli::escaped(error.message())));
 }
 
+// A row that does not change gets no newer record.
+Status warn_of_expiring_rows(Admin& admin, const internal::UserTopics& topics) {
+  for (const auto& [name, topic] : topics.outputs) {
+    if (topic.is_table) {
+      WEIR_TRY(internal::adopt_topic(admin, name, {{"cleanup.policy", "compact"}},
+                                     internal::Adoption::kWarn));
+    }
+  }
+  return {};
+}
+
 int run_on_log(cli::StreamProgram program, const Topology& topology, cli::StreamOptions options) {
   const internal::UserTopics topics = internal::user_topics(topology);
   std::map<std::string, TopicConfig> others;
@@ -49,6 +61,7 @@ int run_on_log(cli::StreamProgram program, const Topology& topology, cli::Stream
   }
   program.topology = [&](Admin& admin, const ApplicationFolder&) -> Result<Topology> {
     WEIR_TRY(create_missing_topics(admin, others, options.partitions.value_or(1)));
+    WEIR_TRY(warn_of_expiring_rows(admin, topics));
     return topology;
   };
   return cli::run_stream_program(std::move(program), options);

@@ -306,6 +306,66 @@ TEST_P(ReportedCases, CountsOfSilentKeysHaveExpiredAtTheEnd) {
               UnorderedElementsAre("k0 32"));
 }
 
+// Appends the digit of each row to those of its key.
+void write_digits(const Rows& rows) {
+  rows.group_by_key()
+      .aggregate(
+          "digits", [] { return Number{0}; },
+          [](const Row& row, Number digits) { return (10 * digits) + row.n; })
+      .to(kOut);
+}
+
+Rows with_digit(const Rows& rows, Number digit) {
+  return rows.map_values([digit](Row row) {
+    row.n += digit;
+    return row;
+  });
+}
+
+Case two_visits(std::function<void(StreamBuilder&)> program) {
+  const std::vector<Row> rows{{"a", "a", 0, kEight}, {"a", "a", 0, kEight + seconds(1)}};
+  return {std::move(program), {{kRows.name, rows}}, &Row::shop, true};
+}
+
+TEST_P(ReportedCases, TheResultsOfOneRecordRejoinInTheOrderOfTheirBranches) {
+  const auto program = [](StreamBuilder& builder) {
+    const Rows rows = builder.from(kRows, &Row::at);
+    const Rows first = with_digit(rows, 1).select_key(&Row::user).repartition("z");
+    const Rows second = with_digit(rows, 2);
+    const Rows third = with_digit(rows, 3).select_key(&Row::user).repartition("a");
+    write_digits(third.merge(second).merge(first).assume_partitioned());
+  };
+  EXPECT_THAT(results_of(two_visits(program)), UnorderedElementsAre("a 123123"));
+}
+
+TEST_P(ReportedCases, SeveralResultsOfOneRecordRejoinBranchByBranch) {
+  const auto program = [](StreamBuilder& builder) {
+    const Rows rows = builder.from(kRows, &Row::at).flat_map_values([](const Row& row) {
+      return std::vector<Row>{row, {row.user, row.shop, 2, row.at}};
+    });
+    const Rows first = with_digit(rows, 1).select_key(&Row::user).repartition("far");
+    write_digits(first.merge(with_digit(rows, 2)).assume_partitioned());
+  };
+  EXPECT_THAT(results_of(two_visits(program)), UnorderedElementsAre("a 13241324"));
+}
+
+TEST_P(ReportedCases, ARecordUpdatesARegroupedTableBeforeItLooksItUp) {
+  const auto program = [](StreamBuilder& builder) {
+    const Rows rows = builder.from(kRows, &Row::at);
+    const Rows by_user = rows.select_key(&Row::user).repartition("users");
+    by_user
+        .left_join("seen",
+                   rows.group_by(&Row::user)
+                       .reduce("earlier",
+                               [](const Row& sum, const Row& row) {
+                                 return Row{row.user, row.shop, sum.n + 1, row.at};
+                               }),
+                   [](const Row& /*row*/, const Row* sum) { return sum != nullptr ? sum->n : -1; })
+        .to(kOut);
+  };
+  EXPECT_THAT(results_of(two_visits(program)), UnorderedElementsAre("a 1"));
+}
+
 std::string name_of(const ::testing::TestParamInfo<Way>& way) {
   return Texts{"FileWithOneThread", "FileWithFourThreads", "OnePartition", "FourPartitions"}.at(
       way.index);

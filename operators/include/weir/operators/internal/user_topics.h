@@ -44,6 +44,8 @@ struct UserTopics {
   bool has_lanes = false;
   bool reads_own_topics = false;    // a repartition topic or an output
   bool has_indirect_lanes = false;  // some lanes read a topic that the topology writes
+  // The results of one record rejoin behind repartition topics. Calls could give another order.
+  bool has_rejoining_branches = false;
 };
 
 UserTopics user_topics(const Topology& topology);
