@@ -89,8 +89,9 @@ UserTopics user_topics(const Topology& topology) {
   topics.has_stores = !plan.stores.empty();
   const OrderPlan order = plan_order(with_ordered_stages(topology, {}).plan());
   topics.has_rejoining_branches = !order.branches.empty();
+  topics.has_ordered_topics = !order.topics.empty();
   topics.merges_partitions =
-      (!order.topics.empty() ||
+      (topics.has_ordered_topics ||
        std::ranges::count(plan.nodes, Operator::kLimitedAggregate, &PlanNode::op) > 0) &&
       std::ranges::all_of(plan.repartition_topics,
                           [](const RepartitionTopic& topic) { return topic.partitions == 0; });

@@ -1,5 +1,6 @@
 #include "operators/task/partition_group.h"
 
+#include <weir/operators/internal/row_number.h>
 #include <weir/runtime/assert.h>
 
 #include <fmt/format.h>
@@ -89,12 +90,23 @@ std::size_t PartitionGroup::add(std::size_t partition, RecordBlock block) {
   if (block.records.empty()) {
     return left_out;
   }
+  for (RecordView& record : block.records) {
+    if (const std::uint32_t number = record.headers.empty() ? 0 : take_row_number(record.headers)) {
+      fifo.row_numbers.emplace_back(record.offset, number);
+    }
+  }
   fifo.buffered += block.records.size();
   fifo.blocks.push_back(std::move(block));
   if (fifo.blocks.size() == 1) {
     raise_time(fifo);
   }
   return left_out;
+}
+
+std::uint32_t PartitionGroup::Fifo::row_number_of(const RecordView& record) const {
+  const auto found = std::ranges::lower_bound(row_numbers, record.offset, {},
+                                              [](const auto& entry) { return entry.first; });
+  return found != row_numbers.end() && found->first == record.offset ? found->second : 0;
 }
 
 void PartitionGroup::reset(std::size_t partition) {
@@ -190,6 +202,10 @@ void PartitionGroup::take(std::size_t partition, std::size_t count) {
     const std::size_t here = std::min(count, block.records.size() - fifo.head);
     for (std::size_t i = 0; i < here; ++i) {
       fifo.time = std::max(fifo.time, block.records[fifo.head + i].timestamp);
+    }
+    const Offset last = block.records[fifo.head + here - 1].offset;
+    while (!fifo.row_numbers.empty() && fifo.row_numbers.front().first <= last) {
+      fifo.row_numbers.pop_front();
     }
     fifo.head += here;
     fifo.buffered -= here;

@@ -8,9 +8,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
@@ -80,6 +82,10 @@ class PartitionGroup {
   std::int32_t nanos_of(std::size_t partition, const RecordView& record) const {
     return fifos_[partition].time_of(record).nanos;
   }
+  // Its place among a file's rows with the same time; 0 unless a loader has numbered it.
+  std::uint32_t row_number_of(std::size_t partition, const RecordView& record) const {
+    return fifos_[partition].row_numbers.empty() ? 0 : fifos_[partition].row_number_of(record);
+  }
   // Gives `time` to the tombstones at time 0 with which front() begins.
   void time_first_tombstones(std::size_t partition, Timestamp time);
   static Error negative_timestamp(const RecordView& record);
@@ -131,7 +137,9 @@ class PartitionGroup {
     InvalidTimestamp policy = InvalidTimestamp::kFail;
     Timestamp newest = kNoTimestamp;  // highest of all that was read
     const InputFractions* fractions = nullptr;
+    std::deque<std::pair<Offset, std::uint32_t>> row_numbers;  // of the buffered records
 
+    std::uint32_t row_number_of(const RecordView& record) const;
     ExactTime time_of(const RecordView& record) const {
       return {record.timestamp, fractions == nullptr ? 0 : fractions->nanos_of(record)};
     }

@@ -52,6 +52,15 @@ std::uint64_t fractional_source(std::uint64_t source, std::int32_t nanos) {
          (((source >> kTieCountBits) & kPartitionMask) << 20U);
 }
 
+// Below the topic come a bit that is set, the number and the count.
+Stamp numbered_stamp(Stamp first, std::uint32_t row_number) {
+  const unsigned topic_shift = is_fractional(first) ? 34 : kTieTopicShift;
+  const unsigned count_bits = is_fractional(first) ? 10 : 20;
+  const std::uint64_t flag = std::uint64_t{1} << (topic_shift - 1);
+  const std::uint64_t number = std::min<std::uint64_t>(row_number, (flag >> count_bits) - 2);
+  return {first.time, ((first.tie >> topic_shift) << topic_shift) | flag | (number << count_bits)};
+}
+
 void append_stamp_header(const Place& place, Timestamp timestamp, std::string& headers) {
   // The value has at most 26 bytes, so its length takes one.
   std::array<char, 48> bytes{};

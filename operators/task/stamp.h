@@ -46,6 +46,10 @@ inline bool is_fractional(Stamp stamp) {
   return stamp.tie >> 63U != 0;
 }
 
+// The same for a row that a loader has numbered. The number replaces the partition, and follows all
+// partitions of the topic. Very high numbers share a value.
+Stamp numbered_stamp(Stamp first, std::uint32_t row_number);
+
 // What the header of a repartition record says.
 struct Place {
   Stamp stamp = kUnstamped;

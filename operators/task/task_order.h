@@ -145,7 +145,9 @@ class TaskOrder {
   // The stamp of a record in a FIFO, unless it is out of order.
   Stamp key_of(std::size_t fifo, const RecordView& record, std::uint64_t source) const {
     const std::int32_t nanos = fifos_.nanos_of(fifo, record);
-    return {record.timestamp, nanos == 0 ? source : fractional_source(source, nanos)};
+    const Stamp key{record.timestamp, nanos == 0 ? source : fractional_source(source, nanos)};
+    const std::uint32_t row = fifos_.row_number_of(fifo, record);
+    return row == 0 ? key : numbered_stamp(key, row);
   }
   void accept_offer();
   bool has_unstamped_head() const;

@@ -3,6 +3,8 @@
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/import/core/history_config.h"
 
+#include <weir/operators/internal/row_number.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -55,7 +57,8 @@ FileLoad::FileLoad(const std::string& program, const internal::UserTopics& topic
       files_(files),
       memory_limit_(settings.memory_max_bytes),
       notices_(notices_of(program, topics, options.common)),
-      input_(topics, settings, {system_clock().now(), 0}, notices_) {}
+      input_(topics, settings, {system_clock().now(), 0}, notices_),
+      has_ordered_topics_(topics.has_ordered_topics) {}
 
 Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
                                                  const Topology& topology, AppOptions defaults,
@@ -107,6 +110,9 @@ Status FileLoad::open(Admin& admin) {
                                    options_.partitions.value_or(1)));
     WEIR_TRY_ASSIGN(const TopicDescription found, admin.describe_topic(topic));
     partitions += totals.has_keys ? found.partitions : 1;
+    if (has_ordered_topics_ && totals.has_keys && found.partitions > 1) {
+      numbered_topics_.insert(topic);
+    }
   }
   writes_in_order_ =
       partitions > 1 && (files_.speed > 0 || is_running(admin, options_.application_id));
@@ -181,7 +187,13 @@ Status FileLoad::send(log::Producer& producer, Target& target, const SortedInput
   if (writes_in_order_ && std::exchange(sent_time_, time) != time) {
     WEIR_TRY(producer.flush());
   }
-  WEIR_TRY(target.backfill.send({record.topic, {}, record.key, record.value, time_, {}},
+  Headers headers;
+  target.ties = std::exchange(target.time, time) == time ? target.ties : 0;
+  if (target.ties > 0 && numbered_topics_.contains(record.topic)) {
+    internal::add_row_number(target.ties, headers);
+  }
+  ++target.ties;
+  WEIR_TRY(target.backfill.send({record.topic, {}, record.key, record.value, time_, headers.view()},
                                 target.sent_bytes));
   target.sent_bytes += std::max<std::size_t>(record.value.size(), 1);
   ++written_;

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -36,6 +37,8 @@ class FileLoad final : public cli::Feeder {
   struct Target {
     cli::Backfill backfill;
     std::uint64_t sent_bytes = 0;
+    internal::ExactTime time = {};  // of its last record
+    std::uint32_t ties = 0;         // how many records had that time
   };
 
   FileLoad(const std::string& program, const internal::UserTopics& topics,
@@ -60,6 +63,8 @@ class FileLoad final : public cli::Feeder {
   // reach their partitions in any order.
   bool writes_in_order_ = false;
   internal::ExactTime sent_time_;  // of the records that may not be stored yet
+  bool has_ordered_topics_;
+  std::set<std::string> numbered_topics_;  // whose rows of equal times get numbers
   std::uint64_t written_ = 0;
 };
 

@@ -46,6 +46,7 @@ struct UserTopics {
   bool has_indirect_lanes = false;  // some lanes read a topic that the topology writes
   // The results of one record rejoin behind repartition topics. Calls could give another order.
   bool has_rejoining_branches = false;
+  bool has_ordered_topics = false;  // it sorts a repartition topic
 };
 
 UserTopics user_topics(const Topology& topology);
