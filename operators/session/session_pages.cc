@@ -27,6 +27,33 @@ bool is_paused_by(const PartitionSignals& one, PauseReason reason) {
   return (one.paused & static_cast<std::uint8_t>(reason)) != 0;
 }
 
+// An outage, a rebalance or a stuck session would only take longer after a restart.
+std::vector<std::string> fatal_session_problems(const SessionStatus& status) {
+  if (status.failure.empty()) {
+    return {};
+  }
+  return {fmt::format("the processor has ended: {}", status.failure)};
+}
+
+// A stuck session does not count: it would hold up the deployment that corrects it.
+std::vector<std::string> session_readiness_problems(const SessionStatus& status) {
+  const SessionReport& report = status.report;
+  if (!status.failure.empty() || report.is_closed) {
+    return session_problems(status);
+  }
+  if (const std::optional<internal::Stall> stall = internal::stall_of(status)) {
+    return {stall->text()};
+  }
+  if (report.is_lease_expired) {
+    return {"the group has not confirmed the processor's membership"};
+  }
+  if (!report.waiting.empty()) {
+    const WaitingPartition& first = report.waiting.front();
+    return {fmt::format("{} has not started: {}", first.partition.to_string(), first.cause)};
+  }
+  return {};
+}
+
 }  // namespace
 
 SessionQuery internal::session_query_of(const HttpRequest& request) {
@@ -42,7 +69,7 @@ SessionQuery internal::session_query_of(const HttpRequest& request) {
 std::vector<std::string> session_problems(const SessionStatus& status) {
   const SessionReport& report = status.report;
   if (!status.failure.empty()) {
-    return {fmt::format("the processor has ended: {}", status.failure)};
+    return fatal_session_problems(status);
   }
   if (report.is_closed) {
     return {"the processor is closed"};
@@ -75,17 +102,26 @@ std::vector<std::string> session_problems(const SessionStatus& status) {
 }
 
 HttpPages session_pages(SessionProcessor& processor) {
-  return {{"/metrics",
-           [&processor](const HttpRequest&) { return metrics_answer(processor.metrics()); }},
-          {"/health",
-           [&processor](const HttpRequest&) {
-             return health_answer(session_problems(processor.status()));
-           }},
-          {"/sessions", [&processor](const HttpRequest& request) {
-             const SessionStatus status = processor.status(internal::session_query_of(request));
-             return HttpAnswer{.content_type = "application/json",
-                               .body = session_status_json(status) + "\n"};
-           }}};
+  return {
+      {"/metrics",
+       [&processor](const HttpRequest&) { return metrics_answer(processor.metrics()); }},
+      {"/live",
+       [&processor](const HttpRequest&) {
+         return health_answer(fatal_session_problems(processor.status({.wait = Duration::zero()})));
+       }},
+      {"/ready",
+       [&processor](const HttpRequest&) {
+         return health_answer(session_readiness_problems(processor.status()));
+       }},
+      {"/health",
+       [&processor](const HttpRequest&) {
+         return health_answer(session_problems(processor.status()));
+       }},
+      {"/sessions", [&processor](const HttpRequest& request) {
+         const SessionStatus status = processor.status(internal::session_query_of(request));
+         return HttpAnswer{.content_type = "application/json",
+                           .body = session_status_json(status) + "\n"};
+       }}};
 }
 
 }  // namespace weir

@@ -405,10 +405,16 @@ class BeastEndpoint final : public HostOwned, public HttpEndpoint {
                                           "that is free) or an address of this machine",
                                           address_text(endpoint), failed.message()));
     }
+    address_ = address_text(acceptor_.local_endpoint());
     if (host.is_loopback()) {
       shared_.router.require_loopback_host();
+    } else if (shared_.router.publishes_state()) {
+      WEIR_WARN(
+          "anyone who reaches this address can read the stores and session keys; set "
+          "weir.http.pages=probes, or name a token file in WEIR_HTTP_TOKEN_FILE (in "
+          "HttpEndpointOptions: serves_only_probes or token) address={}",
+          address_);
     }
-    address_ = address_text(acceptor_.local_endpoint());
     accept();
     thread_ = std::thread([this] { run(); });
     return {};
@@ -519,8 +525,17 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(const HttpEndpointOptio
 
 Result<HttpAnswer> http_get(const std::string& address, const std::string& target, Duration timeout,
                             std::size_t bytes_max) {
+  return http_get(address, target, timeout, bytes_max, std::string());
+}
+
+Result<HttpAnswer> http_get(const std::string& address, const std::string& target, Duration timeout,
+                            std::size_t bytes_max, const std::string& token) {
   using internal::ErrorCode;
   namespace http = internal::http;
+  if (token.find_first_of("\r\n") != std::string::npos) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the token for http://{} has a line break; remove it", address));
+  }
   WEIR_TRY_ASSIGN(const HttpEndpointOptions to, HttpEndpointOptions::parse(address));
   ErrorCode failed;
   const auto host = internal::asio::ip::make_address(to.host, failed);
@@ -539,6 +554,9 @@ Result<HttpAnswer> http_get(const std::string& address, const std::string& targe
   }
   http::request<http::empty_body> request(http::verb::get, target, 11);
   request.set(http::field::host, internal::address_text(endpoint));
+  if (!token.empty()) {
+    request.set(http::field::authorization, "Bearer " + token);
+  }
   request.keep_alive(false);
   internal::beast::flat_buffer buffer;
   http::response_parser<http::string_body> parser;

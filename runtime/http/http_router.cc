@@ -2,6 +2,7 @@
 
 #include "runtime/http/http_text.h"
 
+#include <weir/runtime/internal/http_token.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -13,6 +14,13 @@
 #include <set>
 
 namespace weir::internal {
+namespace {
+
+bool is_probe_path(std::string_view path) {
+  return path == "/live" || path == "/ready" || path == "/health" || path == "/metrics";
+}
+
+}  // namespace
 
 void RequestHead::add_header(std::string_view name, std::string_view value) {
   std::string lower(name);
@@ -43,6 +51,13 @@ HttpAnswer HttpRouter::not_found() const {
     paths.insert(one.pattern);
   }
   return error(404, fmt::format("there is no such page; there are: {}", fmt::join(paths, " ")));
+}
+
+bool HttpRouter::publishes_state() const {
+  return !options_.serves_only_probes && options_.token.empty() &&
+         std::ranges::any_of(pages_, [](const auto& page) {
+           return page.first.starts_with("/stores") || page.first == "/sessions";
+         });
 }
 
 bool HttpRouter::is_listed_host(std::string_view host) const {
@@ -118,7 +133,36 @@ std::variant<HttpAnswer, Dispatch> HttpRouter::route(const RequestHead& head) co
   }
   request->method = is_read ? "GET" : head.method;
   request->headers = head.headers;
+  const bool is_admitted =
+      options_.token.empty() || is_same_token(bearer_token(*request).value_or(""), options_.token);
+  if (options_.serves_only_probes || !is_admitted) {
+    return find_probe(*std::move(request));
+  }
   return find_handler(head, *std::move(request));
+}
+
+// No response lists the other paths, because they name the stores.
+std::variant<HttpAnswer, Dispatch> HttpRouter::find_probe(HttpRequest request) const {
+  if (request.method == "GET" && is_probe_path(request.path)) {
+    if (const auto page = pages_.find(request.path); page != pages_.end()) {
+      return Dispatch{.handler = &page->second, .request = std::move(request), .hides_cause = true};
+    }
+    for (const HttpRoute& one : routes_) {
+      if (one.method == "GET" && one.pattern == request.path) {
+        return Dispatch{.handler = &one.handler,
+                        .may_block = true,
+                        .request = std::move(request),
+                        .hides_cause = true};
+      }
+    }
+    return error(404, "there is no such page");
+  }
+  if (options_.serves_only_probes) {
+    return error(403, "this endpoint serves only /live, /ready, /health and /metrics");
+  }
+  HttpAnswer refusal = error(401, "this page needs the header Authorization: Bearer TOKEN");
+  refusal.headers["WWW-Authenticate"] = "Bearer";
+  return refusal;
 }
 
 std::variant<HttpAnswer, Dispatch> HttpRouter::find_handler(const RequestHead& head,
@@ -154,7 +198,11 @@ std::variant<HttpAnswer, Dispatch> HttpRouter::find_handler(const RequestHead& h
 
 HttpAnswer HttpRouter::run(const Dispatch& call) const {
   try {
-    return (*call.handler)(call.request);
+    HttpAnswer answer = (*call.handler)(call.request);
+    if (call.hides_cause && answer.status != 200) {
+      return error(answer.status, "not ok; the cause is not published here");
+    }
+    return answer;
   } catch (const std::exception& thrown) {
     WEIR_ERROR("a page threw path={} what=\"{}\"", json_string(call.request.path), thrown.what());
   } catch (...) {

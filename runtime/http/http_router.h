@@ -27,6 +27,7 @@ struct Dispatch {
   const HttpPage* handler = nullptr;  // the router's
   bool may_block = false;
   HttpRequest request = {};
+  bool hides_cause = false;  // of a failure
 };
 
 // Decides which page or route answers a request, or why none does. No I/O.
@@ -38,6 +39,8 @@ class HttpRouter {
 
   void require_loopback_host() { is_loopback_ = true; }
   bool has_routes() const { return !routes_.empty(); }
+  // Whether every client gets the status pages that show keys and values.
+  bool publishes_state() const;
 
   std::variant<HttpAnswer, Dispatch> route(const RequestHead& head) const;
   // An exception becomes the answer 500.
@@ -53,6 +56,7 @@ class HttpRouter {
   std::optional<HttpAnswer> check_sender(const RequestHead& head, bool is_read) const;
   std::variant<HttpAnswer, Dispatch> find_handler(const RequestHead& head,
                                                   HttpRequest request) const;
+  std::variant<HttpAnswer, Dispatch> find_probe(HttpRequest request) const;
   HttpAnswer not_found() const;
 
   HttpEndpointOptions options_;

@@ -1,9 +1,11 @@
 #include <weir/runtime/http_settings.h>
+#include <weir/runtime/internal/http_token.h>
 
 #include <fmt/format.h>
 
 #include <array>
 #include <chrono>
+#include <cstdlib>
 #include <span>
 #include <utility>
 
@@ -13,6 +15,7 @@ namespace {
 // The settings as they are written.
 struct HttpSettings {
   std::string listen;
+  std::string pages = "all";
   std::int64_t connections = 64;
   std::int64_t request_bytes = 16'384;
   std::int64_t timeout_ms = 10'000;
@@ -25,6 +28,10 @@ const std::array kProperties{
            .member = &HttpSettings::listen,
            .one_of = {},
            .doc = "[HOST:]PORT of /metrics and /health, HOST 127.0.0.1 if not given; empty: none."},
+    Member{.name = "weir.http.pages",
+           .member = &HttpSettings::pages,
+           .one_of = "all,probes",
+           .doc = "The pages to serve; probes: only /live, /ready, /health and /metrics."},
     Member{.name = "weir.http.connections.max",
            .member = &HttpSettings::connections,
            .min = 1,
@@ -46,6 +53,19 @@ const std::array kProperties{
 
 }  // namespace
 
+Result<std::string> read_http_token() {
+  constexpr const char* kVariable = "WEIR_HTTP_TOKEN_FILE";
+  const char* path = std::getenv(kVariable);  // NOLINT(concurrency-mt-unsafe): never set by Weir
+  if (path == nullptr || *path == '\0') {
+    return std::string();
+  }
+  Result<std::string> token = internal::read_token_file(path);
+  if (!token.ok()) {
+    return std::move(token).error().with_context(kVariable);
+  }
+  return token;
+}
+
 Result<std::optional<HttpEndpointOptions>> parse_http_settings(
     const std::map<std::string, std::string>& given) {
   std::vector<std::string> problems;
@@ -66,6 +86,10 @@ Result<std::optional<HttpEndpointOptions>> parse_http_settings(
   options.connections_max = static_cast<std::size_t>(settings.connections);
   options.request_bytes_max = static_cast<std::uint32_t>(settings.request_bytes);
   options.timeout = std::chrono::milliseconds(settings.timeout_ms);
+  options.serves_only_probes = settings.pages == "probes";
+  if (is_on && !options.serves_only_probes) {
+    WEIR_TRY_ASSIGN(options.token, read_http_token());
+  }
   return is_on ? std::optional(std::move(options)) : std::nullopt;
 }
 

@@ -9,8 +9,9 @@ import subprocess
 import threading
 import time
 import unittest
+from unittest import mock
 
-from support import TIMEOUT, Case
+from support import TIMEOUT, Case, wait_until
 
 NAME = r"[a-zA-Z_:][a-zA-Z0-9_:]*"
 LABEL = r'[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\["\\n])*"'
@@ -106,6 +107,42 @@ class HttpCase(Case):
         self.process.send_signal(signal.SIGINT)
         self.assertEqual(self.process.wait(timeout=TIMEOUT), 0, self.process.stderr.read())
         self.assertFalse(os.path.exists(self.address_file))
+
+
+class Restricted(HttpCase):
+    def token_file(self, text):
+        path = os.path.join(self.folder, "token")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(text)
+        return mock.patch.dict(os.environ, WEIR_HTTP_TOKEN_FILE=path)
+
+    def test_probes_publish_no_state(self):
+        self.start("word_count", "app", "--application-id", "app", "--text", "-", "--config", "weir.http.pages=probes")
+        wait_until(lambda: self.ask("/ready")[0] == 200)
+        self.get("/live")
+        self.get("/metrics")
+        for target in ("/stores", "/snapshot", "/tasks", "/sessions"):
+            self.get(target, status=403)
+        status = json.loads(self.weir("status", "--app-address", self.address, "--fail-on", "critical", "-o", "json"))
+        self.assertTrue(any("serves only probes" in one["text"] for one in status["findings"]), status)
+        self.stop()
+
+    def test_the_tool_sends_the_token(self):
+        with self.token_file("0123456789abcdef\n"):
+            self.start("chat_sessions", "travel-bot", "--sessions", "1", "--messages", "1000000", "--rate", "10")
+            wait_until(lambda: self.ask("/ready")[0] == 200)
+            self.assertIn(b"travel-bot", self.weir("session", "list", "--http", self.address))
+        self.get("/live")
+        self.get("/sessions", status=401)
+        done = subprocess.run(self.command("weir", "session", "list", "--http", self.address), capture_output=True,
+                              timeout=TIMEOUT, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(b"WEIR_HTTP_TOKEN_FILE", done.stderr)
+
+    def test_a_short_token_is_refused(self):
+        with self.token_file("short"):
+            self.assert_fails(2, "WEIR_HTTP_TOKEN_FILE", "16", program="word_count",
+                              arguments=("--quiet", "--text", "-", "--http", "0"))
 
 
 class Sessions(HttpCase):

@@ -2,21 +2,12 @@
 
 #include "apps/lib/console/token.h"
 
-#include <strings.h>
+#include <weir/runtime/internal/http_token.h>
+
 #include <utility>
 
 namespace weir::console {
 namespace {
-
-std::optional<std::string_view> bearer_token(const HttpRequest& request) {
-  constexpr std::string_view kScheme = "Bearer ";
-  const auto header = request.headers.find("authorization");
-  if (header == request.headers.end() ||
-      ::strncasecmp(header->second.c_str(), kScheme.data(), kScheme.size()) != 0) {
-    return std::nullopt;
-  }
-  return std::string_view(header->second).substr(kScheme.size());
-}
 
 std::string_view authentication_method(const log::HttpIdentity& identity) {
   if (identity.principal.empty()) {
@@ -39,8 +30,9 @@ Result<std::unique_ptr<Authenticator>> Authenticator::create(log::HttpAccess* ac
   if (!methods.password && !(methods.requires_certificate && methods.accepts_certificate)) {
     made->method_ = "token";
     made->is_token_random_ = options.token_file.empty();
-    WEIR_TRY_ASSIGN(made->token_,
-                    made->is_token_random_ ? random_token() : read_token_file(options.token_file));
+    WEIR_TRY_ASSIGN(made->token_, made->is_token_random_
+                                      ? random_token()
+                                      : weir::internal::read_token_file(options.token_file));
     return made;
   }
   if (!options.token_file.empty()) {
@@ -59,8 +51,8 @@ Result<Slots::Slot> Authenticator::begin_password_check() {
 
 Result<std::optional<log::HttpIdentity>> Authenticator::identify(const HttpRequest& request) {
   using Found = std::optional<log::HttpIdentity>;
-  const std::optional<std::string_view> bearer = bearer_token(request);
-  if (!token_.empty() && !(bearer && is_same_token(*bearer, token_))) {
+  const std::optional<std::string_view> bearer = weir::internal::bearer_token(request);
+  if (!token_.empty() && !(bearer && weir::internal::is_same_token(*bearer, token_))) {
     return Found();
   }
   if (method_ == "password" && bearer) {
@@ -114,7 +106,7 @@ Result<std::optional<Authenticator::Session>> Authenticator::sign_in(const std::
 }
 
 void Authenticator::sign_out(const HttpRequest& request) {
-  if (const std::optional<std::string_view> bearer = bearer_token(request)) {
+  if (const std::optional<std::string_view> bearer = weir::internal::bearer_token(request)) {
     sign_ins_.remove(*bearer);
   }
 }

@@ -2,6 +2,8 @@
 
 #include "apps/lib/console/token.h"
 
+#include <weir/runtime/internal/http_token.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -23,7 +25,7 @@ void SignIns::add(std::string token, log::HttpIdentity identity, MonotonicTime n
 std::optional<log::HttpIdentity> SignIns::find(std::string_view token, MonotonicTime now) const {
   const MutexLock lock(mutex_);
   for (const Session& session : sessions_) {
-    if (is_same_token(session.token, token) && now < session.end) {
+    if (weir::internal::is_same_token(session.token, token) && now < session.end) {
       return session.identity;
     }
   }
@@ -32,7 +34,9 @@ std::optional<log::HttpIdentity> SignIns::find(std::string_view token, Monotonic
 
 void SignIns::remove(std::string_view token) {
   const MutexLock lock(mutex_);
-  std::erase_if(sessions_, [&](const Session& one) { return is_same_token(one.token, token); });
+  std::erase_if(sessions_, [&](const Session& one) {
+    return weir::internal::is_same_token(one.token, token);
+  });
 }
 
 }  // namespace weir::console

@@ -2,6 +2,7 @@
 
 #include "apps/lib/report/bounded_backend.h"
 #include "apps/lib/report/session_groups.h"
+#include "apps/lib/report/status_page.h"
 
 #include <weir/operators/internal/plan_topics.h>
 #include <weir/operators/session_status.h>
@@ -177,7 +178,7 @@ std::string outage_cause(const Error& error) {
 Result<AppSnapshot> ask_for_snapshot(const ApplicationSources& sources,
                                      const std::string& address) {
   const auto get = [&] {
-    return http_get(address, "/snapshot", kInstanceTimeout, kSnapshotBytesMax);
+    return get_status_page(address, "/snapshot", kInstanceTimeout, kSnapshotBytesMax);
   };
   WEIR_TRY_ASSIGN(const HttpAnswer answer, sources.watch->ask(address, get));
   if (answer.status != 200) {

@@ -74,7 +74,7 @@ ApplicationCatalog read_application_catalog(const ApplicationSources& sources,
 // is wrong if only some nodes are down.
 std::string outage_cause(const Error& error);
 
-// Errors: those of http_get(); kNotFound (no such page); kCorrupt. None quotes the answer.
+// Errors: those of get_status_page(); kNotFound (no such page); kCorrupt. None quotes the answer.
 Result<AppSnapshot> ask_for_snapshot(const ApplicationSources& sources, const std::string& address);
 
 }  // namespace weir::report

@@ -96,7 +96,7 @@ void find_unasked_instances(const ApplicationStatus& status, std::vector<Finding
                      status.is_partial ? "An instance" : "The process", status.id,
                      has_windows ? "windows" : "sessions"),
          "Start each instance with --http. If it is still not found, give that address with "
-         "--app-address.",
+         "--app-address. If it has a token, set WEIR_HTTP_TOKEN_FILE here too.",
          {has_windows ? "time" : "sessions", status.id}});
   }
 }

@@ -74,6 +74,15 @@ bool has_given_address(const ApplicationSources& sources, const ApplicationInsta
   });
 }
 
+// An instance that keeps its pages from this reader has still answered.
+bool refuses_this_reader(const ApplicationSources& sources, const std::string& address) {
+  if (address.empty() || sources.watch->has_timed_out(address)) {
+    return false;
+  }
+  const Result<AppSnapshot> answer = ask_for_snapshot(sources, address);
+  return !answer.ok() && answer.error().code() == Errc::kUnauthorized;
+}
+
 void find_silence(const ApplicationSources& sources, const LocalRun& local, bool has_run,
                   ApplicationInstance& member) {
   const std::optional<ApplicationWatch::Answer> answer =
@@ -90,6 +99,9 @@ void find_silence(const ApplicationSources& sources, const LocalRun& local, bool
     address = member.recorded_address;
   }
   const bool has_ended = is_here && local.is_locked == false && (has_run || !address.empty());
+  if (!has_ended && refuses_this_reader(sources, address)) {
+    return;
+  }
   if (!address.empty()) {
     member.server = address;
     member.silence = fmt::format("does not answer at {}{}", address,

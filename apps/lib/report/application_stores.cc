@@ -2,6 +2,7 @@
 
 #include "apps/lib/report/bounded_backend.h"
 #include "apps/lib/report/json_values.h"
+#include "apps/lib/report/status_page.h"
 #include "apps/lib/report/store_rows.h"
 
 #include <weir/operators/app.h>
@@ -151,7 +152,7 @@ Result<HttpAnswer> ask_store_page(const ApplicationInstance& instance, const Sto
   for (const auto& [name, text] : lookup.parameters) {
     target += fmt::format("{}{}={}", std::exchange(separator, '&'), name, url_encoded(text));
   }
-  return http_get(instance.address, target, kStorePageTimeout, kStorePageBytesMax);
+  return get_status_page(instance.address, target, kStorePageTimeout, kStorePageBytesMax);
 }
 
 Result<HttpAnswer> read_stored_page(const ApplicationSources& sources, const std::string& id,

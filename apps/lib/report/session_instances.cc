@@ -1,5 +1,7 @@
 #include "apps/lib/report/session_instances.h"
 
+#include "apps/lib/report/status_page.h"
+
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/clock.h>
@@ -209,7 +211,7 @@ Result<std::vector<InstanceStatus>> query_instance(const std::string& address,
   const std::string target = filter.session.has_value()
                                  ? "/sessions?session=" + url_encoded(*filter.session)
                                  : "/sessions";
-  WEIR_TRY_ASSIGN(const HttpAnswer answer, http_get(address, target, filter.timeout));
+  WEIR_TRY_ASSIGN(const HttpAnswer answer, get_status_page(address, target, filter.timeout));
   if (answer.status != 200) {
     return Error(
         Errc::kNotFound,

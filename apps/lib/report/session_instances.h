@@ -49,7 +49,7 @@ struct InstanceFilter {
 };
 
 // Returns one status for a processor, and one for each lanes operator of an application.
-// Errors: those of http_get(); kNotFound (no such page, or only other groups); kCorrupt.
+// Errors: those of get_status_page(); kNotFound (no such page, or only other groups); kCorrupt.
 Result<std::vector<InstanceStatus>> query_instance(const std::string& address,
                                                    const InstanceFilter& filter);
 

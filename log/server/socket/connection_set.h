@@ -17,7 +17,8 @@ namespace weir::log {
 // Owns the open connections and enforces the limits that concern all of them.
 // Bounds: large requests of each kind are admitted in turn while they take less than their part of
 // the memory of all connections. The last one may exceed that, so that any permitted size fits.
-// Threading: confined to the tasks of `threads`, except for collect() and is_drained().
+// Threading: confined to the tasks of `threads`, except for collect(), is_draining() and
+// is_drained().
 class ConnectionSet final : private Connection::Owner {
  public:
   // The arguments outlive the set.
@@ -28,6 +29,7 @@ class ConnectionSet final : private Connection::Owner {
   void close_all();
   // Turns new clients away, and closes each connection when its requests are answered.
   void drain();
+  bool is_draining() const { return is_draining_; }
   bool is_drained() const { return is_draining_ && network_count_ + attached_count_ == 0; }
   // Logs at most 10 messages in 10 seconds, and counts the others.
   void warn(std::string_view message);

@@ -140,6 +140,16 @@ Status SocketServer::open_http(std::function<std::string()> problems) {
     return {};
   }
   HttpPages pages;
+  // A server that cannot continue ends its process.
+  pages["/live"] = [](const HttpRequest&) { return health_answer({}); };
+  // With a full disk or a damaged partition, clients must still reach it.
+  pages["/ready"] = [this, further = problems](const HttpRequest&) {
+    std::string lines = config_.broker.cluster != nullptr ? further() : std::string();
+    if (connections_.is_draining()) {
+      lines += "the server is shutting down\n";
+    }
+    return health_answer(lines.empty() ? std::vector<std::string>() : std::vector{lines});
+  };
   pages["/health"] = [this, further = std::move(problems)](const HttpRequest&) {
     const std::string lines = directory_problems(directory_) + further();
     return health_answer(lines.empty() ? std::vector<std::string>() : std::vector{lines});

@@ -26,7 +26,7 @@ class SocketServer final : public weir::internal::HostOwned, public Server {
   // As they are advertised. The host of a wildcard listener is `default_host`.
   std::vector<Endpoint> endpoints(const std::string& default_host) const;
   // `cluster` may be null, and outlives the server. `problems` gives further lines
-  // for /health. Errors: kIo.
+  // for /health and, in a cluster, for /ready. Errors: kIo.
   Status serve(ClusterNode* cluster, std::function<std::string()> problems);
   // Closes the connections as their requests are answered, and waits for that up to `timeout`.
   void drain(Duration timeout);

@@ -197,6 +197,19 @@ TEST(SessionStatus, AFileHasItBehindACommit) {
 }
 
 // Also while somebody reads the metrics all the time.
+TEST(SessionStatus, AStuckSessionFailsNoProbe) {
+  SessionWorld world;
+  world.options.lanes.retry.backoff_base = std::chrono::hours(1);
+  world.options.lanes.retry.backoff_max = std::chrono::hours(1);
+  world.open([](const SessionRecord&, SessionContext&) { return Outcome::retry(broken()); });
+  world.send("s", "a");
+  world.run_ok(20);
+  look(world);
+  const HttpPages pages = session_pages(*world.processor);
+  EXPECT_EQ(pages.at("/live")({}).body, "ok\n");
+  EXPECT_EQ(pages.at("/ready")({}).body, "ok\n");
+}
+
 TEST(SessionStatus, TheFileIsOfItsOwnCommitAndNamesWhatIsStuck) {
   for (const bool is_scraped : {false, true}) {
     SCOPED_TRACE(is_scraped);

@@ -105,7 +105,9 @@ TEST_F(ServerListener, ServesMetricsAndHealth) {
   const auto get = [&](const char* path) {
     return http_get(server_->http_address(), path, std::chrono::minutes(1)).value().body;
   };
-  EXPECT_EQ(get("/health"), "ok\n");
+  for (const char* path : {"/health", "/live", "/ready"}) {
+    EXPECT_EQ(get(path), "ok\n") << path;
+  }
   EXPECT_THAT(get("/metrics"), HasSubstr("\nweir_server_connections 1\n"));
 }
 

@@ -136,6 +136,8 @@ TEST_F(NodeLogs, ALoneNodeSaysWhatItWaitsFor) {
   EXPECT_EQ(error.code(), Errc::kUnavailable);
   EXPECT_THAT(error.message(), HasSubstr("2 of the 3 voters"));
   EXPECT_EQ(http_get(node->http_address(), "/health", std::chrono::minutes(1)).value().status, 503);
+  EXPECT_EQ(http_get(node->http_address(), "/ready", std::chrono::minutes(1)).value().status, 503);
+  EXPECT_EQ(http_get(node->http_address(), "/live", std::chrono::minutes(1)).value().status, 200);
 }
 
 TEST_F(NodeLogs, ANodeOfAnotherClusterStopsWithTheCause) {

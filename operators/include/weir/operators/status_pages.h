@@ -20,12 +20,12 @@ class SessionProcessor;
 /// `HOST:PORT` of the status pages, `weir session` and `weir console` find them there.
 inline constexpr std::string_view kHttpAddressFile = "http.address";
 
-/// Returns the pages `/metrics`, `/health` and `/sessions`. `/sessions?session=S` selects one
-/// session. The processor must outlive the endpoint.
+/// Returns the pages `/metrics`, `/health`, `/live`, `/ready` and `/sessions`. `/sessions?session=S`
+/// selects one session. The processor must outlive the endpoint.
 HttpPages session_pages(SessionProcessor& processor);
 
-/// Returns the pages `/metrics`, `/health`, `/tasks`, `/snapshot`, `/stores` and, if the topology
-/// has lanes, `/sessions`. The application must outlive the endpoint.
+/// Returns the pages `/metrics`, `/health`, `/live`, `/ready`, `/tasks`, `/snapshot`, `/stores` and,
+/// if the topology has lanes, `/sessions`. The application must outlive the endpoint.
 HttpPages app_pages(App& app);
 
 }  // namespace weir

@@ -107,6 +107,12 @@ struct HttpEndpointOptions {
   std::optional<std::vector<std::string>> allowed_hosts = {};
   /// Headers for every response, including the endpoint's own errors.
   std::map<std::string, std::string> answer_headers = {};
+  /// Serves only the probes: `/live`, `/ready`, `/health` and `/metrics`. Other paths are answered
+  /// with status 403. A probe that fails does not tell why, because the cause can quote a record.
+  bool serves_only_probes = false;
+  /// If it is set, a request without `Authorization: Bearer TOKEN` gets only the probes, as above,
+  /// and status 401 for other paths.
+  std::string token = {};
 
   /// Reads `PORT`, `HOST:PORT` or `[IPV6]:PORT`.
   ///
@@ -120,8 +126,9 @@ struct HttpEndpointOptions {
 /// longest, but never one whose handler is running. If clients leave more than 64 MiB of responses
 /// unread, the oldest of their connections are closed.
 ///
-/// Authentication is up to the handlers. On a loopback address, only requests for a loopback name or
-/// for `allowed_hosts` are answered, so that no web page can reach the endpoint by DNS rebinding.
+/// Authentication other than by `HttpEndpointOptions::token` is up to the handlers. On a loopback
+/// address, only requests for a loopback name or for `allowed_hosts` are answered, so that no web page
+/// can reach the endpoint by DNS rebinding.
 ///
 /// Threading: thread-safe.
 class HttpEndpoint {
@@ -148,6 +155,11 @@ class HttpEndpoint {
 /// Errors: `kTimedOut`; `kIo`, which names the address.
 Result<HttpAnswer> http_get(const std::string& address, const std::string& target, Duration timeout,
                             std::size_t bytes_max = 64U << 20U);
+/// Does the same, and sends `token` as a bearer token unless it is empty.
+///
+/// Errors: also `kInvalidArgument` if the token has a line break.
+Result<HttpAnswer> http_get(const std::string& address, const std::string& target, Duration timeout,
+                            std::size_t bytes_max, const std::string& token);
 /// Percent-encodes all characters except the unreserved ones (RFC 3986, section 2.3).
 std::string url_encoded(std::string_view text);
 
