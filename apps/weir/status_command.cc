@@ -86,6 +86,9 @@ void print_status(const report::Diagnosis& found, Output& out) {
   for (const report::Finding& finding : report::rank_findings(found.findings)) {
     out.line(escaped(finding_heading(finding, found.sampled_at)));
     out.line("  " + escaped(finding.text));
+    for (const report::Symptom& symptom : finding.symptoms) {
+      out.line("  Effect: " + escaped(symptom.text));
+    }
     if (!finding.advice.empty()) {
       out.line("  Next: " + escaped(finding.advice));
     }

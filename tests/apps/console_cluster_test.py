@@ -315,10 +315,15 @@ class ThreeNodes(ReportCase):
         topic = console.get("topics/single")
         self.assertEqual(pick(topic["partitions"][lost], "highWatermark", "sizeBytes"), (None, None))
 
-        expected = [("nodeDown", None), ("offlinePartitions", "single"), ("underMinIsr", "strict"),
-                    ("atMinIsr", "usual"), ("underReplicated", "loose")]
-        nodes.wait_until(lambda: [(one["kind"], one["target"]["name"]) for one in findings(console, *dict(expected))
-                                  if one["target"]["name"] != "__consumer_offsets"] == expected)
+        expected = [("nodeDown", f"node {victim}"), ("atMinIsr", "topic usual"), ("underReplicated", "topic loose"),
+                    ("offlinePartitions", "topic single"), ("underMinIsr", "topic strict")]
+
+        def with_symptoms():
+            listed = findings(console, "nodeDown", "offlinePartitions", "underMinIsr")
+            return [(one["kind"], one["object"]) for cause in listed for one in (cause, *cause["symptoms"])
+                    if one["kind"] in dict(expected) and one["object"] != "topic __consumer_offsets"]
+
+        nodes.wait_until(lambda: with_symptoms() == expected)
         offline, = findings(console, "offlinePartitions")
         self.assertEqual(pick(offline, "severity", "text", "advice"),
                          ("critical", f"Partition single-{lost} is offline, and cannot be read or written.",

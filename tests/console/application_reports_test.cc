@@ -263,6 +263,8 @@ TEST(ApplicationSessions, ShowTheRecordThatBlocksTheCommitOfLanes) {
   EXPECT_THAT(blocker["text"].get<std::string>(), HasSubstr("The next attempt is in 59 minutes."));
   EXPECT_EQ(json["groups"][0]["handled"], 2);
   EXPECT_EQ(application_findings(*status, clock.now()).at(0).kind, "stuckSession");
+  EXPECT_THAT(application_findings(*status, clock.now()).at(0).holds_up,
+              ::testing::Contains("group " + status->sessions.at(0).name));
 }
 
 TEST(WaitingInputs, AreDatedByTheirRecordOnTheFirstReading) {

@@ -130,11 +130,51 @@ TEST_F(Watched, RestartsWithAKnownCauseAreNoStormAfterTheRepair) {
   rebalances["g"] = 100;
   EXPECT_EQ(observe(0), Texts());
   rebalances["g"] = 120;
-  std::vector<Finding> findings{{Severity::kWarning, "rebalanceStorm", "own", "", {"group", "g"}},
-                                {Severity::kWarning, "groupStopped", "other", "", {"group", "h"}}};
-  watch.withdraw({"g"}, findings);
-  EXPECT_EQ(texts_of(findings), Texts{"other"});
+  watch.forget_groups({"g"});
   EXPECT_EQ(observe(10), Texts());
+}
+
+// Each finding in the order of the report, as "kind<symptom<symptom".
+Texts folded_kinds(std::vector<Finding> findings) {
+  fold_symptoms(findings);
+  Texts kinds;
+  for (const Finding& finding : rank_findings(std::move(findings))) {
+    kinds.push_back(finding.kind);
+    for (const Symptom& symptom : finding.symptoms) {
+      kinds.back() += "<" + symptom.kind;
+    }
+  }
+  return kinds;
+}
+
+TEST_F(Watched, TheLagOfAGroupIsASymptomOfWhatHoldsItUp) {
+  set_position(0, 641, 120'000);
+  const auto kinds_beside = [&](Severity severity, const char* object) {
+    std::vector<Finding> findings{{.severity = severity, .kind = "stuck", .holds_up = {object}}};
+    watch.observe({MonotonicTime(), {}, {&group, 1}, rebalances}, findings);
+    return folded_kinds(std::move(findings));
+  };
+  EXPECT_EQ(kinds_beside(Severity::kWarning, "group g"), Texts{"stuck<groupLagging"});
+  EXPECT_EQ(kinds_beside(Severity::kCritical, "topic t"), Texts{"stuck<groupLagging"});
+  EXPECT_EQ(kinds_beside(Severity::kWarning, "group h"), (Texts{"groupLagging", "stuck"}));
+  EXPECT_EQ(kinds_beside(Severity::kNotice, "group g"), (Texts{"groupLagging", "stuck"}));
+}
+
+TEST(Symptoms, FollowChainsAndCriticalOnesStayBehindTheirCause) {
+  const Severity critical = Severity::kCritical;
+  const std::vector<Finding> findings{
+      {.kind = "lag", .depends_on = {"group"}},
+      {.kind = "wait", .holds_up = {"group"}, .depends_on = {"application"}},
+      {.severity = critical, .kind = "app", .holds_up = {"application"}, .depends_on = {"node"}},
+      {.kind = "isr", .depends_on = {"node"}},
+      {.severity = critical, .kind = "node", .holds_up = {"node"}}};
+  EXPECT_EQ(folded_kinds(findings), (Texts{"node<isr", "app<wait<lag"}));
+}
+
+TEST(Symptoms, ThatExplainEachOtherLeaveOneFinding) {
+  const std::vector<Finding> findings{{.kind = "a", .holds_up = {"x"}, .depends_on = {"x"}},
+                                      {.kind = "b", .holds_up = {"x"}, .depends_on = {"x"}}};
+  EXPECT_EQ(folded_kinds(findings), Texts{"b<a"});
 }
 
 TEST_F(Watched, ChangesOfMembersCountWithoutACounter) {

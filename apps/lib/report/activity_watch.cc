@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 
 namespace weir::report {
 namespace {
@@ -83,6 +84,19 @@ std::optional<Finding> uncommitted_group(const GroupProgress& progress) {
                  {"group", id}};
 }
 
+// An outage of a topic keeps members from reading, but does not remove them.
+void add_group_dependencies(const GroupProgress& progress, std::span<Finding> findings) {
+  for (Finding& finding : findings) {
+    finding.depends_on = {"group " + progress.group.description.group_id};
+    for (const PartitionProgress& row : progress.partitions) {
+      if (std::string topic = "topic " + row.state->name.topic;
+          finding.kind != "groupStopped" && finding.depends_on.back() != topic) {
+        finding.depends_on.push_back(std::move(topic));
+      }
+    }
+  }
+}
+
 }  // namespace
 
 void ActivityWatch::observe(const Activity& activity, std::vector<Finding>& findings) {
@@ -90,7 +104,9 @@ void ActivityWatch::observe(const Activity& activity, std::vector<Finding>& find
   forget_before(activity.time);
   for (const GroupProgress& progress : activity.groups) {
     if (progress.group.failure.ok()) {
+      const std::size_t first = findings.size();
       observe_group(progress, activity, findings);
+      add_group_dependencies(progress, std::span<Finding>(findings).subspan(first));
     }
   }
   for (const Activity::Topic& topic : activity.topics) {
@@ -107,12 +123,7 @@ void ActivityWatch::observe(const Activity& activity, std::vector<Finding>& find
   }
 }
 
-void ActivityWatch::withdraw(const std::set<std::string>& groups, std::vector<Finding>& findings) {
-  std::erase_if(findings, [&](const Finding& one) {
-    return groups.contains(one.target.name) &&
-           (one.kind == "groupStopped" || one.kind == "groupLagging" ||
-            one.kind == "groupNotCommitting" || one.kind == "rebalanceStorm");
-  });
+void ActivityWatch::forget_groups(const std::set<std::string>& groups) {
   const MutexLock lock(mutex_);
   std::erase_if(groups_, [&](const auto& entry) { return groups.contains(entry.first); });
 }

@@ -33,9 +33,8 @@ struct Activity {
 class ActivityWatch {
  public:
   void observe(const Activity& activity, std::vector<Finding>& findings);
-  // For groups whose trouble has a known cause: removes what observe() has found about them, and
-  // forgets their history, so that their restarts are no storm after the repair.
-  void withdraw(const std::set<std::string>& groups, std::vector<Finding>& findings);
+  // For groups whose trouble has a known cause, so that their restarts are no storm after the repair.
+  void forget_groups(const std::set<std::string>& groups);
 
  private:
   struct TopicSample {

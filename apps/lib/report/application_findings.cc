@@ -17,6 +17,33 @@ std::string more_words(std::int64_t total, std::string_view noun) {
   return total <= 1 ? "" : fmt::format(" The same applies to {}.", count_words(total - 1, noun));
 }
 
+// It cannot claim another's group.
+bool is_own_group(const ApplicationStatus& status, const std::string& group) {
+  return group == status.id || group.starts_with(status.id + "-");
+}
+
+// What a stop of the whole application holds up.
+std::vector<std::string> application_objects(const ApplicationStatus& status) {
+  std::vector<std::string> objects{"application " + status.id};
+  for (const std::string& group : groups_of_application(status)) {
+    objects.push_back("group " + group);
+  }
+  return objects;
+}
+
+void add_interruption(const ApplicationStatus& status, Finding interruption,
+                      std::vector<Finding>& findings) {
+  interruption.holds_up = application_objects(status);
+  if (interruption.kind == "applicationStalled") {
+    interruption.depends_on = {"application " + status.id};
+    for (const std::string& topic : status.input_topics()) {
+      interruption.depends_on.push_back("topic " + topic);
+    }
+    interruption.depends_on.emplace_back("cluster");
+  }
+  findings.push_back(std::move(interruption));
+}
+
 void find_blocked_threads(const ApplicationStatus& status, Timestamp now,
                           std::vector<Finding>& findings) {
   std::int64_t silence_ms = 0;
@@ -33,6 +60,7 @@ void find_blocked_threads(const ApplicationStatus& status, Timestamp now,
                         {"topology", status.id},
                         "",
                         now - silence_ms});
+    findings.back().holds_up = application_objects(status);
   }
 }
 
@@ -71,6 +99,9 @@ void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& gr
          {"sessions", status.id, oldest.partition.partition.value()},
          "",
          now - oldest.age_ms});
+    if (is_own_group(status, group.name)) {
+      findings.back().holds_up = {"application " + status.id, "group " + group.name};
+    }
   }
   if (quarantined > 0) {
     findings.push_back({Severity::kWarning,
@@ -128,6 +159,10 @@ void find_waiting_tasks(const ApplicationStatus& status, Timestamp now,
                       {"time", status.id},
                       "",
                       task.waiting_ms > 0 ? std::optional(now - task.waiting_ms) : std::nullopt});
+  findings.back().holds_up = {"group " + status.id};
+  if (task.outage.empty()) {
+    findings.back().depends_on = {"application " + status.id};
+  }
 }
 
 // If no task has passed the window, the whole input is idle, and no partition is to blame.
@@ -182,6 +217,9 @@ void find_held_windows(const ApplicationStatus& status, Timestamp now,
           continue;
         }
         Finding found = held_window_finding(status, *app, task, time, why, now);
+        if (why.reason == "upstream") {
+          found.depends_on = {"application " + status.id};
+        }
         ++held[found.severity];
         if (!oldest.has_value() ||
             std::pair(found.severity, time.closes_at) < std::pair(oldest->severity, oldest_close)) {
@@ -278,10 +316,20 @@ void find_topology_warnings(const ApplicationStatus& status, std::vector<Finding
 
 }  // namespace
 
+std::set<std::string> groups_of_application(const ApplicationStatus& status) {
+  std::set<std::string> groups{status.id};
+  for (const LanesSnapshot& lanes : status.graph().lanes) {
+    if (is_own_group(status, lanes.group)) {
+      groups.insert(lanes.group);
+    }
+  }
+  return groups;
+}
+
 std::vector<Finding> application_findings(const ApplicationStatus& status, Timestamp now) {
   std::vector<Finding> findings;
   if (std::optional<Finding> interruption = interruption_of(status, now)) {
-    findings.push_back(*std::move(interruption));
+    add_interruption(status, *std::move(interruption), findings);
   }
   find_blocked_threads(status, now, findings);
   for (const SessionGroup& group : status.sessions) {

@@ -4,6 +4,8 @@
 #include "apps/lib/report/finding.h"
 
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 namespace weir::report {
@@ -16,5 +18,8 @@ std::optional<Finding> interruption_of(const ApplicationStatus& status, Timestam
 // sessions, a waiting task, a window that is held open, failed rows and dropped records. Each kind is
 // reported once for the application, a session group or a table. `now` is the wall-clock time.
 std::vector<Finding> application_findings(const ApplicationStatus& status, Timestamp now);
+
+// Its own group and those of its lanes.
+std::set<std::string> groups_of_application(const ApplicationStatus& status);
 
 }  // namespace weir::report

@@ -107,12 +107,7 @@ std::set<std::string> find_application_problems(ApplicationCache& cache,
     std::ranges::move(application_findings(*status, system_clock().now()),
                       std::back_inserter(findings));
     if (interruption_of(*status, system_clock().now()).has_value()) {
-      explained.insert(status->id);
-      for (const LanesSnapshot& lanes : status->graph().lanes) {
-        if (lanes.group.starts_with(status->id + "-")) {  // it cannot claim another's group
-          explained.insert(lanes.group);
-        }
-      }
+      explained.merge(groups_of_application(*status));
     }
   }
   if (who.is_unrestricted) {

@@ -32,7 +32,7 @@ ApplicationSurvey survey_applications(ApplicationCache& cache, const Application
                                       Duration time_max);
 
 // Adds the findings of all applications, of those that were not read, and of a data directory whose
-// holder has died. Returns the groups whose lag and rebalances these findings explain.
+// holder has died. Returns the groups of the applications that are interrupted.
 std::set<std::string> find_application_problems(ApplicationCache& cache,
                                                 const ApplicationReader& who, Duration time_max,
                                                 std::vector<Finding>& findings);

@@ -144,6 +144,7 @@ void find_disk_problems(std::int32_t node, const log::LogDirUsage& disk,
          fmt::format("The disk of {} on node {} is full or has failed, so writes are refused.",
                      disk.path, node),
          advice}));
+    findings.back().holds_up = {fmt::format("node {}", node), "cluster"};
   } else if (disk.capacity_bytes > 0 && disk.available_bytes) {
     const auto available = static_cast<double>(*disk.available_bytes);
     const double percent = 100 * available / static_cast<double>(*disk.capacity_bytes);
@@ -204,6 +205,28 @@ std::optional<Finding> node_finding(const log::NodeState& node) {
       since);
 }
 
+// It depends on the nodes on which its partitions lack a replica or a leader.
+void add_partition_finding(Finding finding, TopicPartitions topic, const Outage& outage,
+                           std::vector<Finding>& findings) {
+  if (finding.severity == Severity::kCritical) {
+    finding.holds_up = {"topic " + topic_name(topic)};
+  }
+  std::set<std::int32_t> nodes;
+  for (const log::PartitionState& state : topic) {
+    const std::vector<std::int32_t> missing = partition_health(state) == PartitionHealth::kOffline
+                                                  ? state.replicas
+                                                  : lagging_nodes(state);
+    nodes.insert(missing.begin(), missing.end());
+    if (outage.has_leader_of(state)) {
+      nodes.insert(state.leader);
+    }
+  }
+  for (const std::int32_t node : nodes) {
+    finding.depends_on.push_back(fmt::format("node {}", node));
+  }
+  findings.push_back(std::move(finding));
+}
+
 void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& findings) {
   const Outage outage = Outage::of(cluster);
   if (outage.lacks_controller) {
@@ -215,12 +238,14 @@ void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& 
          "outdated." +
              (has_cause ? " Cause: " + cluster.quorum_problem + "." : ""),
          quorum_advice(outage), cluster_view()});
+    findings.back().holds_up = {"cluster"};
   }
   for (const log::NodeState& node : cluster.nodes) {
     if (std::optional<Finding> finding = node_finding(node)) {
       if (std::ranges::count(outage.restarting, node.id) > 0) {
         expect_restart(*finding, {node.id});
       }
+      finding->holds_up = {finding->object};
       findings.push_back(*std::move(finding));
     }
   }
@@ -231,7 +256,7 @@ void find_replication_problems(TopicPartitions topic, const Outage& outage,
   const std::string& name = topic_name(topic);
   const std::optional<Finding> silent = silent_leader_finding(topic, outage);
   if (silent) {
-    findings.push_back(*silent);
+    add_partition_finding(*silent, topic, outage, findings);
   }
   // The ISR of a leader that does not answer is outdated, so a mere warning would mislead.
   if (std::optional<Finding> finding = replication_finding(topic, outage);
@@ -239,7 +264,7 @@ void find_replication_problems(TopicPartitions topic, const Outage& outage,
     if (finding->severity == Severity::kWarning && lacks_only_restarting_nodes(topic, outage)) {
       expect_restart(*finding, outage.restarting);
     }
-    findings.push_back(*std::move(finding));
+    add_partition_finding(*std::move(finding), topic, outage, findings);
   }
   const std::size_t replicas = topic.front().replication_factor();
   if (replicas > 1 && topic.front().min_isr == 1 && !log::is_log_topic(name)) {
@@ -292,10 +317,12 @@ Finding not_checked(const std::string& what, const Error& why) {
 }
 
 Finding unreachable_finding(const Error& why) {
-  return {Severity::kCritical, "clusterUnreachable",
-          fmt::format("The topics cannot be listed: {}.", row_error(why)),
-          "Check that the servers are running, and that this machine can reach them.",
-          cluster_view()};
+  return {.severity = Severity::kCritical,
+          .kind = "clusterUnreachable",
+          .text = fmt::format("The topics cannot be listed: {}.", row_error(why)),
+          .advice = "Check that the servers are running, and that this machine can reach them.",
+          .target = cluster_view(),
+          .holds_up = {"cluster"}};
 }
 
 std::vector<std::string> tiering_problems(const log::ServerUsage& usage,

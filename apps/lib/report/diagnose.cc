@@ -80,13 +80,14 @@ Diagnosis diagnose(const DiagnosisSources& sources, const DiagnosisReader& reade
   const std::set<std::string> explained =
       find_application_problems(sources.applications, reader.applications,
                                 time_left(milliseconds(300), milliseconds(2000)), found.findings);
-  sources.log.activity().withdraw(explained, found.findings);
+  sources.log.activity().forget_groups(explained);
   find_dead_letters(sources.dead_letters.topics(
                         {time_left(milliseconds(200), milliseconds(200)), kLetterPauseFactor}),
                     reader.dead_letters, pace, found.findings);
   sources.history.observe(found.findings, found.sampled_at,
                           reader.log.is_unrestricted ? FindingHistory::Coverage::kWhole
                                                      : FindingHistory::Coverage::kPartial);
+  fold_symptoms(found.findings);
   return found;
 }
 

@@ -8,8 +8,45 @@
 #include <array>
 #include <map>
 #include <tuple>
+#include <utility>
 
 namespace weir::report {
+namespace {
+
+Json symptom_json(const Symptom& symptom) {
+  return {{"kind", symptom.kind}, {"object", symptom.object}, {"text", symptom.text}};
+}
+
+// The index of the finding that explains each one, or its own index. The result has no cycle.
+std::vector<std::size_t> direct_causes(const std::vector<Finding>& findings) {
+  std::map<std::string, std::vector<std::size_t>> holders;
+  std::vector<std::size_t> causes(findings.size());
+  for (std::size_t i = 0; i < findings.size(); ++i) {
+    causes[i] = i;
+    for (const std::string& object : findings[i].holds_up) {
+      holders[object].push_back(i);
+    }
+  }
+  const auto root_of = [&causes](std::size_t i) {
+    while (causes[i] != i) {
+      i = causes[i];
+    }
+    return i;
+  };
+  for (std::size_t i = 0; i < findings.size(); ++i) {
+    for (const std::string& object : findings[i].depends_on) {
+      for (const std::size_t holder : holders[object]) {
+        if (causes[i] == i && findings[holder].severity <= findings[i].severity &&
+            root_of(holder) != i) {
+          causes[i] = holder;
+        }
+      }
+    }
+  }
+  return causes;
+}
+
+}  // namespace
 
 std::string object_of(const Finding& finding) {
   const FindingTarget& target = finding.target;
@@ -35,16 +72,47 @@ Json finding_json(const Finding& finding) {
           {"firstSeen", wide(finding.first_seen)},
           {"text", finding.text},
           {"advice", null_if_empty(finding.advice)},
+          {"symptoms", array_of(finding.symptoms, symptom_json)},
           {"target",
            {{"view", finding.target.view},
             {"name", null_if_empty(finding.target.name)},
             {"partition", or_null(finding.target.partition)}}}};
 }
 
+void fold_symptoms(std::vector<Finding>& findings) {
+  const std::vector<std::size_t> causes = direct_causes(findings);
+  const auto stays = [&](std::size_t i) {
+    return causes[i] == i || findings[i].severity == Severity::kCritical;
+  };
+  std::map<std::size_t, std::vector<Finding>> folded;  // by the finding that takes them
+  for (std::size_t i = 0; i < findings.size(); ++i) {
+    for (std::size_t link = i; causes[link] != link; link = causes[link]) {
+      ++findings[i].causes;
+    }
+    std::size_t taker = i;
+    while (!stays(taker)) {
+      taker = causes[taker];
+    }
+    if (taker != i) {
+      folded[taker].push_back(findings[i]);
+    }
+  }
+  std::vector<Finding> kept;
+  for (std::size_t i = 0; i < findings.size(); ++i) {
+    if (stays(i)) {
+      Finding& finding = kept.emplace_back(std::move(findings[i]));
+      for (const Finding& symptom : rank_findings(std::move(folded[i]))) {
+        finding.symptoms.push_back({symptom.kind, object_of(symptom), symptom.text});
+      }
+    }
+  }
+  findings = std::move(kept);
+}
+
 std::vector<Finding> rank_findings(std::vector<Finding> findings) {
   constexpr std::size_t kOfOneKindMax = 5;
   std::ranges::sort(findings, {}, [](const Finding& one) {
-    return std::tie(one.severity, one.kind, one.target.name, one.text);
+    return std::tie(one.severity, one.causes, one.kind, one.target.name, one.text);
   });
   std::map<std::string, std::size_t> totals;
   for (const Finding& finding : findings) {

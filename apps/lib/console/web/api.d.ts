@@ -17,6 +17,7 @@ declare namespace Api {
   interface Finding {
     severity: "critical" | "warning" | "notice"; kind: string; text: string; advice: string | null;
     object: string; since: MaybeInt; firstSeen: MaybeInt;
+    symptoms: { kind: string; object: string; text: string }[];
     target: { view: string; name: string | null; partition: number | null } | null;
   }
   interface Overview {

@@ -58,6 +58,7 @@ function findingItem(finding, now) {
   return h("li.finding", { key, "class": tone, "data-kind": kind },
     h("span", { "role": "img", "aria-label": severity }, icon(tone)),
     h("div", null, h("p", null, h("strong", null, sentence(lead)), " ", sentence(rest.join(" "))),
+      finding.symptoms.map((symptom) => h("p.muted", null, "Effect: ", sentence(symptom.text))),
       advice && h("p", null, h("span.muted", null, "Next step: "), sentence(advice)),
       h("p.muted", null, h("span.object", null, text(object)), " · ", start(finding, now))),
     causeLink(target));
