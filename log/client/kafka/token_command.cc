@@ -30,10 +30,17 @@ bool is_token_text(std::string_view text) {
 
 std::optional<Timestamp> seconds_as_ms(const nlohmann::json& object, const char* name) {
   const auto found = object.find(name);
-  if (found == object.end() || !found->is_number()) {
+  if (found == object.end()) {
     return std::nullopt;
   }
-  return static_cast<Timestamp>(std::clamp(found->get<double>(), 0.0, kTokenSecondsMax) * 1000);
+  // Azure sends its numbers as strings.
+  const nlohmann::json seconds =
+      found->is_string() ? nlohmann::json::parse(found->get<std::string>(), nullptr, false)
+                         : *found;
+  if (!seconds.is_number()) {
+    return std::nullopt;
+  }
+  return static_cast<Timestamp>(std::clamp(seconds.get<double>(), 0.0, kTokenSecondsMax) * 1000);
 }
 
 // Not an object unless the token is a JWT. Only the broker verifies its signature.

@@ -44,6 +44,17 @@ TEST(TokenCommand, FindsTheTokenAndItsExpiry) {
   EXPECT_EQ(token.extensions, (log::kafka::Properties{{"logicalCluster", "lkc-1"}}));
 }
 
+// The response of an Azure managed identity, whose numbers are strings.
+TEST(TokenCommand, AcceptsAzuresResponse) {
+  const log::OAuthToken token = must(log::kafka::parse_token_output(
+      R"({"access_token":"eyJ0eXAi","refresh_token":"","expires_in":"3599",
+          "expires_on":"1506484173","not_before":"1506480273",
+          "resource":"https://management.azure.com/","token_type":"Bearer"})",
+      1'506'480'574'000));
+  EXPECT_EQ(token.value, "eyJ0eXAi");
+  EXPECT_EQ(token.expires_at, 1'506'484'173'000);
+}
+
 TEST(TokenCommand, ErrorsNameTheCauseButNoSecret) {
   const std::vector<std::pair<std::string, std::string>> causes{
       {"echo hunter2; exit 3", "exit code 3"},
@@ -51,7 +62,8 @@ TEST(TokenCommand, ErrorsNameTheCauseButNoSecret) {
       {"echo Bearer hunter2", "spaces"},
       {"yes hunter2", "more than 64 KiB"},
       {R"(echo '{"access_token":"hunter2"')", "not valid JSON"},
-      {R"(echo '{"access_token":"hunter2","expires_in":"1"}')", "expires_in"},
+      {R"(echo '{"access_token":"hunter2","expires_in":"1h"}')", "expires_in"},
+      {R"(echo '{"access_token":"hunter2","expires_in":""}')", "expires_in"},
       {R"(echo '{"access_token":"hunter2","expires_in":-1e300}')", "expired"},
       {R"(echo '{"access_token":"a","extensions":{"b":["hunter2"]}}')", "an extension"}};
   for (const auto& [command, cause] : causes) {
