@@ -27,6 +27,19 @@ constexpr int kMainTimerSlackNanos = 2'000'000;
 // Each broker has a thread, and librdkafka does not name the connection of a response.
 thread_local int t_broker_socket = -1;
 
+// Metadata has had topic ids since version 10.
+void warn_of_topic_ids(std::int16_t api_key, std::int16_t version) {
+  static std::atomic<bool> has_warned{false};
+  if (api_key == kMetadataApiKey && version >= 10 && library_mishandles_topic_ids() &&
+      !has_warned.exchange(true)) {
+    WEIR_WARN(
+        "this librdkafka can crash if a topic that this process uses is deleted and created again; "
+        "install librdkafka 2.10 or newer, or stop the process before you delete a topic "
+        "version={}",
+        rd_kafka_version_str());
+  }
+}
+
 Properties merged_properties(ClientContext& context, const ClientSpec& spec) {
   const ClientConfig& config = context.config();
   Properties all = spec.required;
@@ -278,8 +291,9 @@ void Client::install_socket_callbacks(rd_kafka_conf_t* conf) const {
 void Client::install_interceptors(rd_kafka_t* handle) {
   rd_kafka_interceptor_add_on_request_sent(
       handle, "weir",
-      [](rd_kafka_t*, int descriptor, const char*, std::int32_t, std::int16_t api_key, std::int16_t,
-         std::int32_t, std::size_t, void* self) {
+      [](rd_kafka_t*, int descriptor, const char*, std::int32_t, std::int16_t api_key,
+         std::int16_t version, std::int32_t, std::size_t, void* self) {
+        warn_of_topic_ids(api_key, version);
         static_cast<Client*>(self)->on_request(api_key, descriptor);
         return kNoError;
       },

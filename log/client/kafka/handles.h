@@ -41,6 +41,11 @@ Errc errc_of(Code code);
 
 // Whether the loaded library, which can be newer than the header, has at least this version.
 bool library_is_at_least(int major, int minor, int patch = 0);
+// Whether it corrupts its metadata cache when a response has another id for a topic that it knows,
+// as 2.4 to 2.9 do (confluentinc/librdkafka, issue 4778).
+inline bool library_mishandles_topic_ids() {
+  return library_is_at_least(2, 4) && !library_is_at_least(2, 10);
+}
 
 inline std::string text_of(const char* text) {
   return text == nullptr ? "" : text;

@@ -109,6 +109,12 @@ Status KafkaAdmin::delete_topic(const std::string& name) {
   WEIR_TRY(std::move(deleted));
   topics_.await_change(name, [](const TopicInfo* info) { return info == nullptr; })
       .ignore("another client may have created it again");
+  // A handle that has seen the topic missing has forgotten its id, as client_ just has.
+  if (library_mishandles_topic_ids()) {
+    stable_client_.fetch_metadata(name, client_.config().api_timeout)
+        .status()
+        .ignore("the topic is expected to be missing");
+  }
   return {};
 }
 
