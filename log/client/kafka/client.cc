@@ -2,6 +2,7 @@
 
 #include "log/client/kafka/trust_anchors.h"
 #include "log/client/kafka/unix_socket.h"
+#include "log/format/protocol/client_software.h"
 #include "log/storage/partition/topic_settings.h"
 
 #include <weir/runtime/logger.h>
@@ -56,6 +57,9 @@ Properties merged_properties(ClientContext& context, const ClientSpec& spec) {
               {"socket.keepalive.enable", "true"},
               {"socket.nagle.disable", "true"},
               {"topic.metadata.refresh.fast.interval.ms", "50"}});
+  if (library_mishandles_topic_ids()) {
+    all.emplace("client.software.name", protocol::kSoftwareWithoutTopicIds);
+  }
   if (library_is_at_least(2, 5)) {
     // With client telemetry, destroying a handle of 2.8 often takes a second, which delays failover.
     all.emplace("enable.metrics.push", "false");

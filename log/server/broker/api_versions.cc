@@ -1,4 +1,5 @@
 #include "log/format/metadata/features.h"
+#include "log/format/protocol/client_software.h"
 #include "log/format/protocol/error_codes.h"
 #include "log/format/protocol/requests.h"
 #include "log/server/broker/broker.h"
@@ -18,6 +19,18 @@ bool is_software_label(std::string_view text) {
   return !text.empty() && is_alphanumeric(text.front()) && is_alphanumeric(text.back()) &&
          std::ranges::all_of(text,
                              [&](char c) { return is_alphanumeric(c) || c == '.' || c == '-'; });
+}
+
+// The versions that librdkafka 2.0.2 uses. The later ones without topic ids have leader epochs, and
+// a client that cannot see the new id takes the lower epoch of a recreated topic for an outdated one.
+std::int16_t version_max_without_topic_ids(const protocol::MessageInfo& api) {
+  if (api.key == protocol::MetadataRequest::kInfo.key) {
+    return 4;
+  }
+  if (api.key == protocol::ProduceRequest::kInfo.key) {
+    return 7;
+  }
+  return api.key == protocol::FetchRequest::kInfo.key ? std::int16_t{11} : api.version_max;
 }
 
 void add_features(const Features* finalized, std::int16_t version,
@@ -56,11 +69,13 @@ Reply reply_api_versions(const protocol::RequestFrame& request, const Features* 
                                !is_software_label(body->client_software_version))) {
     response.error_code = protocol::error::kInvalidRequest;
   } else {
+    const bool hides_topic_ids = body->client_software_name == protocol::kSoftwareWithoutTopicIds;
     for (const protocol::MessageInfo& api : protocol::implemented_apis()) {
       // Older librdkafka compresses only if Produce version 0 is listed (KAFKA-18659).
       const bool is_produce = api.key == protocol::ProduceRequest::kInfo.key;
       response.api_keys.push_back(
-          {api.key, is_produce ? std::int16_t{0} : api.version_min, api.version_max});
+          {api.key, is_produce ? std::int16_t{0} : api.version_min,
+           hides_topic_ids ? version_max_without_topic_ids(api) : api.version_max});
     }
     add_features(finalized, request.version, response);
   }

@@ -3,12 +3,26 @@
 
 #include <weir/runtime/memory_budget.h>
 
+#include <map>
+
 namespace weir::log::broker_test {
 namespace {
 
 using ::testing::HasSubstr;
 using BrokerRecords = EachDeployment;
 using StandaloneRecords = BrokerFixture;
+
+TEST_P(BrokerRecords, ApiVersionsKeepsTopicIdsFromAClientThatCrashesOnThem) {
+  const auto versions = client.call(wire::ApiVersionsRequest{"weir-without-topic-ids", "2.8.0"});
+  std::map<int, int> newest;
+  for (const auto& api : versions.api_keys) {
+    EXPECT_LE(api.min_version, api.max_version) << api.api_key;
+    newest[api.api_key] = api.max_version;
+  }
+  EXPECT_EQ(newest.at(0), 7);   // Produce
+  EXPECT_EQ(newest.at(1), 11);  // Fetch
+  EXPECT_EQ(newest.at(3), 4);   // Metadata
+}
 
 TEST_P(BrokerRecords, ApiVersionsListsProduceFromZeroAndFallsBackToVersionZero) {
   const auto versions = client.call(wire::ApiVersionsRequest{"probe", "1.0"});
