@@ -100,6 +100,12 @@ const std::array kProperties{
         .min = 0,
         .one_of = {},
         .doc = "Memory budget of the process; 0: half of the cgroup's limit or of the machine."},
+    Property<AppOptions>{
+        .name = "weir.state.disk.bytes",
+        .member = &AppOptions::state_disk_bytes,
+        .min = 0,
+        .one_of = {},
+        .doc = "Size limit of state.dir that its file system does not report; 0: none."},
     Property<AppOptions>{.name = "weir.store.mode",
                          .member = &AppOptions::store_mode,
                          .one_of = "hot,direct,memory",

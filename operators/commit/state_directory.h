@@ -4,6 +4,7 @@
 
 #include <weir/operators/app.h>
 #include <weir/state/checkpoint_store.h>
+#include <weir/state/internal/disk_limit.h>
 #include <weir/state/key_value_store.h>
 
 #include <functional>
@@ -54,7 +55,8 @@ class StateDirectory {
       : files_(files),
         state_dir_(options.state_dir),
         path_(path_of(state_dir_, options.application_id)),
-        process_id_(options.group_instance_id) {}
+        process_id_(options.group_instance_id),
+        disk_limit_(files, state_dir_, static_cast<std::uint64_t>(options.state_disk_bytes)) {}
   Status load_process_id();
   Status for_each_checkpoint(const std::string& store,
                              const std::function<Status(state::CheckpointStore&)>& visit);
@@ -63,6 +65,7 @@ class StateDirectory {
   const std::string state_dir_;
   const std::string path_;
   std::string process_id_;
+  const state::DiskLimit disk_limit_;
   std::unique_ptr<FileLock> lock_;
   std::unique_ptr<state::CheckpointDatabase> database_;
 };

@@ -49,6 +49,8 @@ Result<SessionHost> SessionDirectory::open(const SessionProcessorOptions& option
         options.group, plain_error_text(id.error()));
     return SessionHost();
   }
+  disk_limit_.emplace(files, options.state_dir,
+                      static_cast<std::uint64_t>(options.state_disk_bytes));
   if (has_store(options)) {
     const std::string path = join_path(path_, "rocksdb");
     auto database = state::open_rocksdb_checkpoints(files, path, {});

@@ -2,7 +2,10 @@
 
 #include "operators/session/session_host.h"
 
+#include <weir/state/internal/disk_limit.h>
+
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace weir::internal {
@@ -28,6 +31,7 @@ class SessionDirectory {
   Result<std::string> claim(FileSystem& files, const SessionProcessorOptions& options);
 
   std::string path_;
+  std::optional<state::DiskLimit> disk_limit_;
   std::unique_ptr<FileLock> lock_;
   std::unique_ptr<state::CheckpointDatabase> database_;
   std::unique_ptr<Executor> executor_;

@@ -39,6 +39,9 @@ Status check_processor_options(const SessionProcessorOptions& given) {
     return Error(Errc::kInvalidConfig,
                  "replication_factor must be positive, or -1 for the broker's default");
   }
+  if (given.state_disk_bytes < 0) {
+    return Error(Errc::kInvalidConfig, "weir.state.disk.bytes must be positive, or 0 for no limit");
+  }
   if (given.memory_max_bytes < 0) {
     return Error(Errc::kInvalidConfig,
                  "weir.memory.max.bytes must be positive, or 0 for the default");

@@ -6,6 +6,7 @@
 #include "state/rocksdb/status_mapping.h"
 
 #include <weir/runtime/logger.h>
+#include <weir/state/internal/disk_limit.h>
 
 #include <fmt/format.h>
 #include <rocksdb/filter_policy.h>
@@ -165,7 +166,7 @@ void remove_surplus_levels(DatabaseCore& core, const std::string& name, weir::Fi
   if (!has_surplus_levels(family, core.options())) {
     return;
   }
-  if (const Result<DiskSpace> space = files.disk_space(path);
+  if (const Result<DiskSpace> space = DiskLimit::space(files, path);
       space.ok() && space->available_bytes < family.size) {
     WEIR_WARN(
         "a checkpoint keeps outdated rows until a start finds room to compact it store={} "
@@ -194,7 +195,7 @@ DatabaseCore::DatabaseCore(weir::FileSystem& files, std::string path,
       options_(make_options(env_.get(), settings, *block_cache_)) {
   options_.listeners.push_back(compactions_);
   const std::uint64_t database_bytes = directory_bytes(files, path_);
-  room_ = judge_disk_room(files.disk_space(path_), database_bytes, room_);
+  room_ = judge_disk_room(DiskLimit::space(files, path_), database_bytes, room_);
   const CompactionPolicy policy = CompactionPolicy::of(room_);
   options_.target_file_size_base = file_bytes_for(database_bytes);
   options_.level0_file_num_compaction_trigger = policy.new_files_max;
@@ -282,7 +283,7 @@ DatabaseCore::Fit DatabaseCore::fit_to_disk(const FamilyHandle& written) {
   std::uint64_t database_bytes = 0;
   db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &database_bytes);
   const MutexLock lock(fitting_);
-  const DiskRoom room = judge_disk_room(files_.disk_space(path_), database_bytes, room_);
+  const DiskRoom room = judge_disk_room(DiskLimit::space(files_, path_), database_bytes, room_);
   Fit fit{.file_bytes = file_bytes_for(database_bytes), .policy = CompactionPolicy::of(room)};
   {
     const MutexLock counting(mutex_);

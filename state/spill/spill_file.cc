@@ -4,6 +4,7 @@
 
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
+#include <weir/state/internal/disk_limit.h>
 #include <weir/state/key_value_store.h>
 
 #include <algorithm>
@@ -233,7 +234,7 @@ Status SpillFile::sweep(std::size_t bytes) {
 // The log and the checkpoints need the disk more.
 bool SpillFile::has_disk_space(std::size_t bytes) {
   if (bytes > unchecked_bytes_) {
-    const Result<DiskSpace> space = place_.files->disk_space(parent_path(place_.path));
+    const Result<DiskSpace> space = DiskLimit::space(*place_.files, parent_path(place_.path));
     is_disk_usable_ = space.ok() && space->available_bytes >=
                                         std::min(space->capacity_bytes / 10, kSpareDiskBytes);
     room_ = judge_disk_room(space, head_, room_);

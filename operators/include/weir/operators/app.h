@@ -131,6 +131,9 @@ struct AppOptions {
   /// Settings such as `session.workers.max`, which override the options of every `in_lanes()`.
   /// `parse()` fills them. A topology without lanes refuses them.
   std::map<std::string, std::string> session_settings = {};
+  /// `weir.state.disk.bytes`: the space that `state_dir` may take, if its file system does not report
+  /// that limit. Stores are compacted sooner as they approach it. With 0, there is none.
+  std::int64_t state_disk_bytes = 0;
 
   /// Reads settings that are given by their text names.
   ///

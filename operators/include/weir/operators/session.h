@@ -322,6 +322,9 @@ struct SessionProcessorOptions {
   /// Results of `session_upgrade()`, which convert values of earlier types. Copies of the options
   /// share them. Lanes use `StreamBuilder::upgrade()` instead.
   std::vector<std::shared_ptr<const internal::StateUpgrade>> upgrades = {};
+  /// `weir.state.disk.bytes`: the space that `state_dir` may take, if its file system does not report
+  /// that limit. Stores are compacted sooner as they approach it. With 0, there is none.
+  std::int64_t state_disk_bytes = 0;
 };
 
 /// The counters of a SessionProcessor.
