@@ -28,7 +28,7 @@ list(REMOVE_ITEM sources ${base_sources})
 add_library(weir_cli STATIC ${sources})
 weir_compile_fast(weir_cli)
 target_link_libraries(weir_cli PUBLIC weir_cli_base weir::input weir::server weir::export PRIVATE weir::console
-                      $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:weir_warnings>)
+                      weir::report $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:weir_warnings>)
 
 file(GLOB mains CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */main.cc)
 foreach(main IN LISTS mains)

@@ -1,6 +1,7 @@
 #include "apps/cli/status_server.h"
 
 #include "apps/cli/output.h"
+#include "apps/lib/report/status_page.h"
 
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
@@ -39,6 +40,9 @@ Result<std::unique_ptr<StatusServer>> StatusServer::open(
   WEIR_TRY_ASSIGN(std::optional<HttpEndpointOptions> options, parse_http_settings(settings));
   if (!options.has_value()) {
     return std::unique_ptr<StatusServer>();
+  }
+  if (!options->serves_only_probes) {
+    WEIR_TRY_ASSIGN(options->token, weir::report::read_http_token());
   }
   // A route, because a page would share its thread with /health.
   std::vector<HttpRoute> routes;

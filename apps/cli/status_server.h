@@ -29,8 +29,8 @@ class StatusServer {
     // Adds the metrics of the log to /metrics. It may block, and may be empty.
     MetricsRegistry::Collect log_metrics = {};
   };
-  // `settings`: weir.http.*; null when they name no address. Errors: those of parse_http_settings()
-  // and HttpEndpoint.
+  // `settings`: weir.http.*; null when they name no address. Errors: those of
+  // parse_http_settings(), read_http_token() and HttpEndpoint.
   static Result<std::unique_ptr<StatusServer>> open(
       const std::map<std::string, std::string>& settings, HttpPages pages, const Place& place);
   ~StatusServer();

@@ -1,11 +1,9 @@
 #include <weir/runtime/http_settings.h>
-#include <weir/runtime/internal/http_token.h>
 
 #include <fmt/format.h>
 
 #include <array>
 #include <chrono>
-#include <cstdlib>
 #include <span>
 #include <utility>
 
@@ -53,19 +51,6 @@ const std::array kProperties{
 
 }  // namespace
 
-Result<std::string> read_http_token() {
-  constexpr const char* kVariable = "WEIR_HTTP_TOKEN_FILE";
-  const char* path = std::getenv(kVariable);  // NOLINT(concurrency-mt-unsafe): never set by Weir
-  if (path == nullptr || *path == '\0') {
-    return std::string();
-  }
-  Result<std::string> token = internal::read_token_file(path);
-  if (!token.ok()) {
-    return std::move(token).error().with_context(kVariable);
-  }
-  return token;
-}
-
 Result<std::optional<HttpEndpointOptions>> parse_http_settings(
     const std::map<std::string, std::string>& given) {
   std::vector<std::string> problems;
@@ -87,9 +72,6 @@ Result<std::optional<HttpEndpointOptions>> parse_http_settings(
   options.request_bytes_max = static_cast<std::uint32_t>(settings.request_bytes);
   options.timeout = std::chrono::milliseconds(settings.timeout_ms);
   options.serves_only_probes = settings.pages == "probes";
-  if (is_on && !options.serves_only_probes) {
-    WEIR_TRY_ASSIGN(options.token, read_http_token());
-  }
   return is_on ? std::optional(std::move(options)) : std::nullopt;
 }
 

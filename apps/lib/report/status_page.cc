@@ -1,10 +1,26 @@
 #include "apps/lib/report/status_page.h"
 
-#include <weir/runtime/http_settings.h>
+#include <weir/runtime/internal/http_token.h>
 
 #include <fmt/format.h>
 
+#include <cstdlib>
+#include <utility>
+
 namespace weir::report {
+
+Result<std::string> read_http_token() {
+  constexpr const char* kVariable = "WEIR_HTTP_TOKEN_FILE";
+  const char* path = std::getenv(kVariable);  // NOLINT(concurrency-mt-unsafe): never set by Weir
+  if (path == nullptr || *path == '\0') {
+    return std::string();
+  }
+  Result<std::string> token = weir::internal::read_token_file(path);
+  if (!token.ok()) {
+    return std::move(token).error().with_context(kVariable);
+  }
+  return token;
+}
 
 Result<HttpAnswer> get_status_page(const std::string& address, const std::string& target,
                                    Duration timeout, std::size_t bytes_max) {

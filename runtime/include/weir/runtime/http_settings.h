@@ -18,14 +18,7 @@ inline constexpr std::string_view kHttpSettings = "weir.http.";
 /// The name of the setting that holds the address.
 inline constexpr const char* kHttpListen = "weir.http.listen";
 
-/// Returns the token of the status pages, from the file that the environment variable
-/// `WEIR_HTTP_TOKEN_FILE` names. It is empty if the variable is not set or empty.
-///
-/// Errors: `kInvalidConfig` if the file cannot be read or is not one word of at least 16 characters.
-Result<std::string> read_http_token();
-
-/// Reads the settings by their names, and the token with `read_http_token()`. The result is empty if
-/// `weir.http.listen` is missing or empty.
+/// Reads the settings by their names. The result is empty if `weir.http.listen` is missing or empty.
 ///
 /// Errors: `kInvalidConfig`, which lists every unknown name and invalid value.
 Result<std::optional<HttpEndpointOptions>> parse_http_settings(
