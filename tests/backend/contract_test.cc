@@ -141,6 +141,16 @@ TEST_P(BackendContract, FollowsATopicFromCreationToDeletion) {
   EXPECT_TRUE(fails(first_error(*source), Errc::kUnknownTopic));
 }
 
+// The client of a server does not see the topic missing, which crashed librdkafka 2.8.
+TEST_P(BackendContract, SurvivesATopicThatIsCreatedAgainAndAgain) {
+  for (const std::string& value : numbers(GetParam() == "server" ? 12 : 2)) {
+    const TopicPartition partition = create("t");
+    write(partition, {value});
+    EXPECT_EQ(read(partition), Strings{value});
+    must((GetParam() == "server" ? served_->admin() : admin()).delete_topic(partition.topic));
+  }
+}
+
 TEST_P(BackendContract, CommitsAllOffsetsOrNone) {
   const TopicPartition first = create("t", 2);
   const std::vector<TopicPartition> both = {{first.topic, PartitionId(1)}, first};
