@@ -149,6 +149,7 @@ PlansOwner as_plans_owner(const Plan& plan, const AppOptions& options, StateDire
   }
   for (const RecordedPlan::Lanes& lanes : program.lanes) {
     owner.groups.push_back(lanes.group);
+    owner.lanes_inputs.push_back(program.sub_topologies[lanes.sub_topology].source_topics.front());
   }
   return owner;
 }

@@ -85,6 +85,35 @@ Result<std::string> find_use_of_group(Admin& admin, const std::string& group,
   return commits.empty() ? std::string() : fmt::format("group {} has committed offsets", group);
 }
 
+// Lanes that had other names have left their offsets in another group OWNER-NAME.
+Result<std::string> find_renamed_lanes(Admin& admin, const PlansOwner& owner) {
+  if (owner.lanes_inputs.empty()) {
+    return std::string();
+  }
+  const std::string prefix = owner.id + "-";
+  WEIR_TRY_ASSIGN(std::vector<std::string> groups, admin.list_groups());
+  std::erase_if(groups, [&](const std::string& group) { return !group.starts_with(prefix); });
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, list_plans_topics(admin));
+  for (const TopicDescription& topic : topics) {
+    // The id of another owner can start with the prefix.
+    if (topic.name.starts_with(prefix) && topic.name != own_plans_topic(owner.id)) {
+      const std::string other = topic.name.substr(0, topic.name.size() - kOwnPlansSuffix.size());
+      std::erase_if(groups, [&](const std::string& group) {
+        return group == other || group.starts_with(other + "-");
+      });
+    }
+  }
+  for (const std::string& group : groups) {
+    WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> commits, admin.group_offsets(group));
+    for (const PartitionOffset& commit : commits) {
+      if (std::ranges::count(owner.lanes_inputs, commit.first.topic) > 0) {
+        return fmt::format("group {} has committed offsets of topic {}", group, commit.first.topic);
+      }
+    }
+  }
+  return std::string();
+}
+
 Result<std::string> find_earlier_run(Admin& admin, const PlansOwner& owner) {
   for (const std::string& changelog : owner.changelogs) {
     WEIR_TRY_ASSIGN(const TopicUse use, use_of_topic(admin, changelog));
@@ -98,7 +127,10 @@ Result<std::string> find_earlier_run(Admin& admin, const PlansOwner& owner) {
       return sign;
     }
   }
-  return std::string(owner.has_local_plan ? "its state directory has a plan" : "");
+  if (owner.has_local_plan) {
+    return std::string("its state directory has a plan");
+  }
+  return find_renamed_lanes(admin, owner);
 }
 
 // From this record on, every instance uses the topic, whatever its permissions.

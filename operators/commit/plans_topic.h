@@ -34,6 +34,7 @@ struct PlansOwner {
   std::vector<std::string> changelogs = {};
   bool has_local_plan = false;  // in its state directory
   std::int32_t replication_factor = -1;
+  std::vector<std::string> lanes_inputs = {};  // the topics that its lanes read
 };
 
 // Call it at each start, before plans_topic_of(). It gives a new owner its own topic if it may not

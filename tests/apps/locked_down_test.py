@@ -73,6 +73,22 @@ class WithdrawnPermissions(OnAServer):
         self.count(team, b"", state="elsewhere")
         self.assertEqual(self.counts(self.admin), {"tea": 3})
 
+    def test_lanes_that_had_another_name_are_a_sign_of_an_earlier_run(self):
+        team = self.prepare()
+        topics = ("--topic", f"chat={self.input}", "--topic", f"replies={self.output}", "--until-end")
+        self.weir(*self.admin, "produce", self.input, "--key-separator", "=", stdin=b"ann=hi\n")
+        self.run_program("chat_bot", *self.admin, "--application-id", "neighbor", *topics)  # creates __weir_plans
+        self.weir(*self.admin, "consume", self.input, "--group", self.app + "-former")
+        run = ("chat_bot", *team, "--application-id", self.app, *topics)
+        self.run_program(*run, code=1)
+        self.assertIn(f"has run before (group {self.app}-former has committed offsets", self.stderr)
+        self.assertEqual(self.weir(*self.admin, "consume", self.output), b"1. hi\n")
+
+        # The same group is no sign if it belongs to another application.
+        self.weir(*self.admin, "topic", "create", self.app + "-former-weir-plans")
+        self.run_program(*run)
+        self.assertEqual(self.plans_in(self.own_topic), {"plan/" + self.app})
+
     def test_acls_for_single_topics_suffice_unless_they_hide_the_plan(self):
         topics = (self.input, self.output, "__weir_plans", self.app + "-counts-changelog",
                   self.app + "-counts-repartition")
