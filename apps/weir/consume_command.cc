@@ -61,7 +61,7 @@ class ConsumeRun final : private GroupListener {
   Status execute() {
     if (format_.key_format == kSchemaFormat || format_.value_format == kSchemaFormat) {
       WEIR_TRY_ASSIGN(const auto serdes, open_registry(options_.registry, log_.backend()));
-      schemas_.emplace(serdes.schema_registry, format_, common_.format);
+      schemas_.emplace(serdes.schema_registry, options_.topic, format_, common_.format);
     }
     WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
     WEIR_TRY(waits_out(plan_.failure) ? plan_.failure : Status());

@@ -9,14 +9,14 @@
 
 namespace weir::cli {
 
-SchemaPrinter::SchemaPrinter(std::shared_ptr<SchemaRegistry> registry, const RecordFormat& format,
-                             Format output)
+SchemaPrinter::SchemaPrinter(std::shared_ptr<SchemaRegistry> registry, std::string_view topic,
+                             const RecordFormat& format, Format output)
     : registry_(std::move(registry)), output_(output) {
   if (format.key_format == kSchemaFormat && (format.print_key || output == Format::kJson)) {
-    keys_.emplace(*registry_, RecordPart::kKey);
+    keys_.emplace(*registry_, RecordPart::kKey, topic);
   }
   if (format.value_format == kSchemaFormat) {
-    values_.emplace(*registry_, RecordPart::kValue);
+    values_.emplace(*registry_, RecordPart::kValue, topic);
   }
 }
 

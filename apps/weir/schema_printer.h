@@ -11,8 +11,8 @@ namespace weir::cli {
 // Converts the keys and values whose format is `schema` to JSON.
 class SchemaPrinter {
  public:
-  SchemaPrinter(std::shared_ptr<SchemaRegistry> registry, const RecordFormat& format,
-                Format output);
+  SchemaPrinter(std::shared_ptr<SchemaRegistry> registry, std::string_view topic,
+                const RecordFormat& format, Format output);
 
   // A bad record is reported on stderr and marked in the result.
   // Errors: the registry's, which say nothing about the record.

@@ -369,7 +369,7 @@ Result<ChangeNotes> read_change_field(ByteView bytes, SerdeContext* context, Con
                                used.topic));
     }
     if (!cache.records) {
-      cache.records.emplace(*registry, part);
+      cache.records.emplace(*registry, part, used.topic);
     }
     WEIR_TRY_ASSIGN(writer, cache.records->to_json(bytes, used.headers, decoded));
     bytes = decoded;

@@ -10,7 +10,9 @@ struct RecordDecoder::Impl {
 };
 
 RecordDecoder::RecordDecoder(SchemaRegistry& registry, RecordPart part)
-    : impl_(std::make_unique<Impl>(Impl{{registry, part}})) {}
+    : RecordDecoder(registry, part, std::string_view()) {}
+RecordDecoder::RecordDecoder(SchemaRegistry& registry, RecordPart part, std::string_view topic)
+    : impl_(std::make_unique<Impl>(Impl{{registry, part, topic}})) {}
 RecordDecoder::RecordDecoder(RecordDecoder&&) noexcept = default;
 RecordDecoder& RecordDecoder::operator=(RecordDecoder&&) noexcept = default;
 RecordDecoder::~RecordDecoder() = default;

@@ -17,7 +17,9 @@ SerdeCache::SerdeCache(const SerdeContext& context, const SerdeSettings& setting
       settings_(settings),
       format_(format),
       subjects_(*registry_, settings, context.topic, part_of(context)),
-      writers_(*registry_, part_of(context)) {}
+      writers_(*registry_, part_of(context),
+               settings.subject_strategy == SubjectStrategy::kRecord ? std::string_view()
+                                                                     : context.topic) {}
 
 Status SerdeCache::create(SerdeContext& context, SchemaFormat format) {
   if (context.environment == nullptr || context.environment->schema_registry == nullptr) {

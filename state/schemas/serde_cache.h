@@ -50,7 +50,6 @@ class SerdeCache {
   Result<WriterSchemas::Payload> read(ByteView bytes, HeadersView headers, const Prepare& prepare) {
     WEIR_TRY_ASSIGN(const WriterSchemas::Payload payload, writers_.read(bytes, headers));
     if (!payload.entry->verdict) [[unlikely]] {
-      subjects_.warn_if_foreign(*payload.entry->schema->registered);
       const Status format = check_format(*payload.entry->schema);
       payload.entry->verdict =
           apply_mismatch_setting(format.ok() ? prepare(*payload.entry) : format);

@@ -2,8 +2,6 @@
 
 #include "state/schemas/writer_schemas.h"
 
-#include <weir/runtime/logger.h>
-
 #include <fmt/format.h>
 
 namespace weir::state {
@@ -47,21 +45,6 @@ Result<SchemaHandle> TopicSubjects::enroll(const std::string& subject,
                                    settings_.registers_schemas ? "register" : "look up", subject));
   }
   return found;
-}
-
-void TopicSubjects::warn_if_foreign(const RegisteredSchema& schema) const {
-  const Result<std::string> own = subject("");
-  const bool is_of_a_topic = schema.subject.ends_with("-value") || schema.subject.ends_with("-key");
-  if (!own.ok() || !is_of_a_topic || schema.subject == *own) {
-    return;
-  }
-  if (const Result<SchemaHandle> found = registry_.look_up(*own, schema.definition);
-      !found.ok() && found.error().code() == Errc::kNotFound) {
-    WEIR_WARN(
-        "a record's schema id belongs to another topic; unless the record was copied from there, "
-        "set schema.registry.url to the registry of its producer topic={} id={} subject={}",
-        topic_, schema.id, schema.subject);
-  }
 }
 
 Result<SchemaHandle> TopicSubjects::latest(const std::string& subject) const {

@@ -20,9 +20,6 @@ class TopicSubjects {
   // Registers the schema or, without auto.register.schemas, looks it up.
   Result<SchemaHandle> enroll(const std::string& subject, const SchemaDefinition& definition) const;
   Result<SchemaHandle> latest(const std::string& subject) const;
-  // Warns if a record's schema belongs to another topic and not to this one, which suggests that
-  // its id comes from another registry.
-  void warn_if_foreign(const RegisteredSchema& schema) const;
   // Like enroll(), and also finds the version, which a registry may omit from its answer.
   Result<SchemaReference> enroll_reference(const std::string& name,
                                            const SchemaDefinition& definition) const;

@@ -1,9 +1,13 @@
 #include "state/schemas/writer_schemas.h"
 
+#include <weir/runtime/logger.h>
 #include <weir/state/serde_context.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
 
 namespace weir::state {
 
@@ -79,7 +83,32 @@ Result<WriterSchemas::Entry*> WriterSchemas::add_entry(Known& known, const Schem
   Entry& entry = known.entries[indexes_];
   entry.schema =
       std::make_shared<const WriterSchema>(WriterSchema{known.registered, known.parsed, indexes_});
+  if (id.guid.is_zero()) {  // a GUID names the same schema in every registry
+    warn_if_foreign(*entry.schema);
+  }
   return &entry;
+}
+
+// The built-in registry always names a subject. Dead letters keep the ids of their own topics.
+void WriterSchemas::warn_if_foreign(const WriterSchema& schema) const {
+  const RegisteredSchema& registered = *schema.registered;
+  if (topic_.empty() || topic_.ends_with(".dlq") || registered.subject.empty()) {
+    return;
+  }
+  const std::array<std::string, 2> own = {
+      topic_ + (part_ == RecordPart::kKey ? "-key" : "-value"),
+      topic_ + "-" + schema.parsed->record_name(schema.message_indexes)};
+  const auto may_have_it = [&](const std::string& subject) {
+    const Result<SchemaHandle> found = registry_.look_up(subject, registered.definition);
+    return found.ok() || found.error().code() != Errc::kNotFound;
+  };
+  if (std::ranges::count(own, registered.subject) == 0 && std::ranges::none_of(own, may_have_it)) {
+    WEIR_WARN(
+        "schema id {} of a record of topic {} belongs to subject {}, so the record may be misread; "
+        "set schema.registry.url or --schema-registry to the registry of its producer, or, if the "
+        "schema is right, register it under {}",
+        registered.id, topic_, registered.subject, own.front());
+  }
 }
 
 }  // namespace weir::state

@@ -5,6 +5,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::state {
@@ -29,7 +31,9 @@ class WriterSchemas {
     ByteView bytes;
   };
 
-  WriterSchemas(SchemaRegistry& registry, RecordPart part) : registry_(registry), part_(part) {}
+  // With a `topic`, it warns of an id that is not registered for that topic.
+  WriterSchemas(SchemaRegistry& registry, RecordPart part, std::string_view topic = {})
+      : registry_(registry), part_(part), topic_(topic) {}
 
   // Errors: kCorrupt for a bad frame or an unknown id; kInvalidConfig for a schema
   //         that cannot be parsed; otherwise the registry's.
@@ -45,9 +49,11 @@ class WriterSchemas {
 
   Result<Known*> fetch(const SchemaId& id);
   Result<Entry*> add_entry(Known& known, const SchemaId& id);
+  void warn_if_foreign(const WriterSchema& schema) const;
 
   SchemaRegistry& registry_;
   const RecordPart part_;
+  std::string topic_;
   std::map<SchemaId, Known> known_;
   std::vector<std::int32_t> indexes_;  // of the current record
 };

@@ -38,6 +38,18 @@ class SchemaRecords(Case):
         self.assertEqual(self.weir("consume", "orders"), bytes.fromhex(TEA_AVRO) + b"\n")
         self.assertIn("try --value-format schema", self.stderr)
 
+    def test_an_id_that_is_not_registered_for_the_topic_is_reported(self):
+        schema = self.file("order.avsc", AVRO)
+        self.weir("schema", "register", "other", schema)
+        self.weir("produce", "orders", "--input-format", "json",
+                  stdin=json.dumps({"value": {"hex": TEA_AVRO}}).encode())
+        for run, warnings in enumerate((1, 0)):
+            for command in (("consume", "orders", "--value-format", "schema"),
+                            ("export", "orders", "--to-dir", f"{self.folder}/out{run}")):
+                self.weir(*command)
+                self.assertEqual(self.stderr.count("belongs to subject other"), warnings, self.stderr)
+            self.weir("schema", "register", "orders-value", schema)
+
     def test_keys_headers_and_tombstones(self):
         self.produce_tea()
         self.weir("produce", "orders", "--key-schema", self.file("key.avsc", '"string"'), "--value-schema", "1",

@@ -105,8 +105,9 @@ TEST_F(RegistrySerde, WritesAvroWithAPrefixAndRegistersOnce) {
 }
 
 TEST_F(RegistrySerde, ReadsEachRecordWithItsOwnSchema) {
-  registry->add("s", avro_order(kOrderFields));
-  registry->add("s", avro_order(R"({"name":"cents","type":"int"},{"name":"gift","type":"boolean"},
+  registry->add("orders-value", avro_order(kOrderFields));
+  registry->add("orders-value",
+                avro_order(R"({"name":"cents","type":"int"},{"name":"gift","type":"boolean"},
                                    {"name":"item","type":"string"})"));
   std::set<std::string> stored;
   for (int round = 0; round < 3; ++round) {
@@ -132,6 +133,24 @@ TEST_F(RegistrySerde, WarnsOfAnIdThatBelongsOnlyToAnotherTopic) {
     registry->add("orders-value", avro_order(kOrderFields));
     configure({});
   }
+}
+
+TEST_F(RegistrySerde, WarnsOfAnIdWhoseSubjectDoesNotNameTheTopic) {
+  const auto warns = [&](const char* subject) {
+    registry->schemas.clear();
+    registry->add(subject, avro_order(kOrderFields));
+    context.cache = nullptr;
+    const testing::CapturedLog log;
+    EXPECT_EQ(read_outcome<Avro>("00 00000001 06746561 f403"), "OK");
+    return log.text().find("set schema.registry.url") != std::string::npos;
+  };
+  EXPECT_TRUE(warns("money"));
+  EXPECT_TRUE(warns("Order"));
+  EXPECT_TRUE(warns("orders-key"));
+  EXPECT_FALSE(warns("orders-Order"));
+  EXPECT_FALSE(warns("orders-value"));
+  configure({{"value.subject.name.strategy", "RecordNameStrategy"}});
+  EXPECT_FALSE(warns("Order"));
 }
 
 TEST_F(RegistrySerde, OnlyBadBytesAndUnknownIdsAreBadRecords) {

@@ -25,10 +25,10 @@ void use_document_text(ExportValue& value, std::string_view text) {
 
 }  // namespace
 
-DecodedBatch::Typed::Typed(ExportTypes given, SchemaRegistry* registry)
+DecodedBatch::Typed::Typed(ExportTypes given, const ExportOptions& options)
     : types(std::move(given)),
-      keys(RecordPart::kKey, types.key_format, registry),
-      values(RecordPart::kValue, types.value_format, registry) {
+      keys(RecordPart::kKey, types.key_format, options.schema_registry.get(), options.topic),
+      values(RecordPart::kValue, types.value_format, options.schema_registry.get(), options.topic) {
   for (const char* name : {"window_start", "window_end"}) {
     window_columns.push_back(
         {.name = types.column_prefix + name, .type = SchemaField::Type::kTimestamp});
@@ -36,9 +36,10 @@ DecodedBatch::Typed::Typed(ExportTypes given, SchemaRegistry* registry)
 }
 
 DecodedBatch::DecodedBatch(const ExportOptions& options, bool keys_identify_rows)
-    : keys_(RecordPart::kKey, key_format_of(options), options.schema_registry.get()),
-      values_(RecordPart::kValue, options.value_format, options.schema_registry.get()),
-      registry_(options.schema_registry.get()),
+    : keys_(RecordPart::kKey, key_format_of(options), options.schema_registry.get(), options.topic),
+      values_(RecordPart::kValue, options.value_format, options.schema_registry.get(),
+              options.topic),
+      options_(options),
       keys_identify_rows_(keys_identify_rows) {}
 
 void DecodedBatch::keep_legacy_forms(bool keeps) {
@@ -47,7 +48,7 @@ void DecodedBatch::keep_legacy_forms(bool keeps) {
 }
 
 void DecodedBatch::use_types(std::optional<ExportTypes> types) {
-  typed_ = types ? std::make_unique<Typed>(*std::move(types), registry_) : nullptr;
+  typed_ = types ? std::make_unique<Typed>(*std::move(types), options_) : nullptr;
 }
 
 void DecodedBatch::continue_at(const ExportPosition& position) {

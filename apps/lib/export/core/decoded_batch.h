@@ -53,7 +53,7 @@ class DecodedBatch {
 
   // Decodes by recorded types.
   struct Typed {
-    Typed(ExportTypes given, SchemaRegistry* registry);
+    Typed(ExportTypes given, const ExportOptions& options);
 
     ExportTypes types;
     FieldConverter keys;
@@ -77,7 +77,7 @@ class DecodedBatch {
   FieldConverter keys_;
   FieldConverter values_;
   std::unique_ptr<Typed> typed_;  // null without types
-  SchemaRegistry* registry_;
+  const ExportOptions& options_;
   const bool keys_identify_rows_;
   TextArena arena_;
   JsonSplitter splitter_{arena_};

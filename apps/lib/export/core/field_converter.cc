@@ -49,7 +49,8 @@ internal::ConnectContent connect_content(std::string_view format) {
 
 }  // namespace
 
-FieldConverter::FieldConverter(RecordPart part, std::string format, SchemaRegistry* registry)
+FieldConverter::FieldConverter(RecordPart part, std::string format, SchemaRegistry* registry,
+                               std::string_view topic)
     : part_(part),
       format_(std::move(format)),
       detects_schema_(format_ == "auto"),
@@ -73,7 +74,7 @@ FieldConverter::FieldConverter(RecordPart part, std::string format, SchemaRegist
     }
   }
   if (registry != nullptr) {
-    decoder_.emplace(*registry, part);
+    decoder_.emplace(*registry, part, topic);
     legacy_keys_ = std::make_unique<internal::LegacyProtobufDecoder>(*registry);
   }
 }

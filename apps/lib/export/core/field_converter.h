@@ -35,7 +35,8 @@ class FieldConverter {
   };
 
   // `registry` may be null, and otherwise must outlive the converter.
-  FieldConverter(RecordPart part, std::string format, SchemaRegistry* registry);
+  FieldConverter(RecordPart part, std::string format, SchemaRegistry* registry,
+                 std::string_view topic);
 
   // See ExportPosition::has_legacy_forms.
   void keep_legacy_forms(bool keeps) { keeps_legacy_forms_ = keeps; }

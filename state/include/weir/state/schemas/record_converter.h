@@ -55,6 +55,9 @@ class RecordDecoder {
  public:
   /// Creates a decoder for keys or for values. `registry` must outlive it.
   RecordDecoder(SchemaRegistry& registry, RecordPart part);
+  /// The same for the records of one topic. It warns of an id that is registered only for others,
+  /// because that id may come from another registry.
+  RecordDecoder(SchemaRegistry& registry, RecordPart part, std::string_view topic);
   ///@{
   /// Takes over another decoder.
   RecordDecoder(RecordDecoder&&) noexcept;
