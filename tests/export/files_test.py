@@ -127,6 +127,18 @@ class Files(ExportCase):
                 self.export("--key-format", name, topic=name)
                 self.assertEqual([line["key"] for line in self.lines()], [expected])
 
+    def test_a_renamed_protobuf_field_is_reported_once_also_in_a_later_run(self):
+        messages = ("M { int32 a = 1; }", "M { int32 a = 1; int32 b = 10; }", "Other { int32 x = 1; }",
+                    "M { int32 c = 1; int32 b = 10; }")
+        registry = self.registry({number: ("PROTOBUF", f'syntax = "proto3"; message {text}')
+                                  for number, text in enumerate(messages, 1)})
+        self.create()
+        for number, warnings in ((1, 0), (2, 0), (3, 0), (4, 1), (1, 0), (4, 0)):
+            self.send([("k", struct.pack(">bi", 0, number) + b"\0\x08\x07")])
+            self.export("--schema-registry", registry.url)
+            self.assertEqual(self.stderr.count("was renamed"), warnings, self.stderr)
+            self.assertEqual(self.stderr.count("both 'a' and 'c'"), warnings)
+
     def test_a_registry_outage_pauses_and_a_refusal_never_skips(self):
         registry = self.registry({1: ("AVRO", '{"type":"record","name":"r","fields":[{"name":"n","type":"long"}]}')})
         self.create()

@@ -61,6 +61,14 @@ void DecodedBatch::continue_at(const ExportPosition& position) {
   }
 }
 
+void DecodedBatch::load_columns(const ExportPosition& position) {
+  renamed_fields_.add(position.protobuf_fields);
+}
+
+void DecodedBatch::save_columns(ExportPosition& position) const {
+  position.protobuf_fields = renamed_fields_.fields();
+}
+
 std::optional<std::uint32_t> DecodedBatch::deleted_key(std::size_t index) const {
   const RecordView& record = original(index);
   if (keys_identify_rows_ || !records_[index].is_tombstone || record.value.is_null()) {
@@ -169,6 +177,9 @@ Result<bool> DecodedBatch::decode(FieldConverter& converter, NullableBytes bytes
                   converter.convert(bytes.view(), headers, arena_));
   if (converted.is_deleted) {
     return false;
+  }
+  if (converted.new_protobuf_schema != nullptr) {
+    renamed_fields_.observe(options_.topic, *converted.new_protobuf_schema);
   }
   field.schema_format = converted.schema_format;
   const std::size_t first_member = members_.size();

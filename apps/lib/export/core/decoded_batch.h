@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/lib/export/core/field_converter.h"
+#include "apps/lib/export/core/renamed_field_warning.h"
 #include "apps/lib/input/json/json_splitter.h"
 
 #include <weir/export/export.h>
@@ -25,6 +26,9 @@ class DecodedBatch {
   void use_types(std::optional<ExportTypes> types);
   // The next records follow this position. Requires: the batch is empty.
   void continue_at(const ExportPosition& position);
+  // Pass the columns that were seen from one run to the next, for the warnings of their changes.
+  void load_columns(const ExportPosition& position);
+  void save_columns(ExportPosition& position) const;
   // Errors: kInvalidRecord; those of the schema registry. The record is then not added.
   Status add(PartitionId partition, const RecordView& record);
   // The caller writes and clears a full batch before it adds more.
@@ -79,6 +83,7 @@ class DecodedBatch {
   std::unique_ptr<Typed> typed_;  // null without types
   const ExportOptions& options_;
   const bool keys_identify_rows_;
+  RenamedFieldWarning renamed_fields_;
   TextArena arena_;
   JsonSplitter splitter_{arena_};
   std::vector<ExportRecord> records_;

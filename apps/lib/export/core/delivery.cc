@@ -24,6 +24,9 @@ Result<std::optional<ExportPosition>> Delivery::open() {
   }
   batch_.clear();
   batch_.keep_legacy_forms(stored_ && stored_->has_legacy_forms);
+  if (stored_) {
+    batch_.load_columns(*stored_);
+  }
   dead_letters_.discard();
   redrive_.reset();
   uncommitted_ = {};
@@ -247,6 +250,7 @@ Status Delivery::commit() {
   }
   has_failed_ = true;
   WEIR_TRY(dead_letters_.flush());
+  batch_.save_columns(position_);
   is_in_doubt_ = true;
   WEIR_TRY(destination_.commit(position_));
   is_in_doubt_ = false;

@@ -180,7 +180,8 @@ Result<FieldConverter::Converted> FieldConverter::convert_registered(ByteView by
   }
   const SchemaFormat format = (*writer)->parsed->format();
   auto entry = schemas_.find(*writer);
-  if (entry == schemas_.end()) {
+  const bool is_new = entry == schemas_.end();
+  if (is_new) {
     WEIR_TRY_ASSIGN(const bool names_units, connect_.names_units(*writer));
     entry =
         schemas_
@@ -193,6 +194,9 @@ Result<FieldConverter::Converted> FieldConverter::convert_registered(ByteView by
     WEIR_TRY(spell_as_legacy_key(bytes, headers));
   }
   Converted plain{{arena.keep(json_), entry->second.fields}, format};
+  if (is_new && part_ == RecordPart::kValue && format == SchemaFormat::kProtobuf) {
+    plain.new_protobuf_schema = entry->first.get();
+  }
   if (!entry->second.names_units) {
     return plain;
   }

@@ -32,6 +32,8 @@ class FieldConverter {
     Form other = {};
     bool is_other_converted = false;
     std::vector<internal::ConnectDecoder::Document> documents = {};
+    // Set for the first value with this Protobuf schema. Valid until trim_cache().
+    const WriterSchema* new_protobuf_schema = nullptr;
   };
 
   // `registry` may be null, and otherwise must outlive the converter.

@@ -38,6 +38,16 @@ std::string deleted_keys_member(const ExportPosition& position) {
   return stored.empty() ? "" : fmt::format(R"(,"deleted_keys":{})", nlohmann::json(stored).dump());
 }
 
+// What the warnings of changed columns remember from one run to the next.
+std::string columns_members(const ExportPosition& position) {
+  nlohmann::json members = nlohmann::json::object();
+  if (!position.protobuf_fields.empty()) {
+    members["protobuf_fields"] = position.protobuf_fields;
+  }
+  const std::string text = members.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return members.empty() ? std::string() : "," + text.substr(1, text.size() - 2);
+}
+
 Result<ExportPosition> position_from(const nlohmann::json& stored) {
   if (stored.at("version") !=
       (stored.contains("redriven") ? kRedrivenPositionVersion : kPositionVersion)) {
@@ -68,6 +78,7 @@ Result<ExportPosition> position_from(const nlohmann::json& stored) {
   }
   position.grown_from = stored.value("grown_from", 0);
   position.types = stored.value("types", std::string());
+  position.protobuf_fields = stored.value("protobuf_fields", std::set<std::string>());
   position.has_legacy_forms = stored.value("legacy_forms", !stored.contains("last_records"));
   for (const auto& [topic, partitions] : stored.value("redriven", StoredRedrives())) {
     for (const auto& [next, last, checksum] : partitions) {
@@ -96,7 +107,7 @@ std::string ExportPosition::to_json() const {
                      grown_from > 0 ? fmt::format(R"("grown_from":{},)", grown_from) : "",
                      types.empty() ? "" : fmt::format(R"("types":{},)", json_string(types)),
                      has_legacy_forms ? R"("legacy_forms":true,)" : "", lasts, offsets, horizons,
-                     deleted_keys_member(*this) + redriven_member(*this));
+                     deleted_keys_member(*this) + columns_members(*this) + redriven_member(*this));
 }
 
 Result<ExportPosition> ExportPosition::from_json(std::string_view text) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +50,8 @@ struct ExportPosition {
   std::string types = {};
   /// The progress in the export's redrive topic, by its name; empty before the first redrive.
   std::map<std::string, std::vector<Partition>> redriven = {};
+  /// "MESSAGE NUMBER NAME" for each field of the Protobuf values so far, which reveals a renaming.
+  std::set<std::string> protobuf_fields = {};
 
   /// Returns the stored form (`docs/internals/formats/export.md`).
   std::string to_json() const;
