@@ -66,6 +66,12 @@ bool ChangeReader::has_lost_column(const ChangeNotes& event) {
     if (columns < columns_max_) {
       return true;
     }
+    if (event.has_default && columns_max_ != kNoTimestamp && columns > columns_max_) {
+      WEIR_WARN(
+          "the rows of topic {} have gained a column; if it has a default, the older rows differ "
+          "from the source, because Debezium sends no events for them; take a new snapshot",
+          topic_);
+    }
     columns_max_ = columns;
   }
   for (const std::string_view member : event.absent_members) {

@@ -7,20 +7,23 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::state {
 namespace {
 
 // Empty if the older rows stay right.
-std::string column_change(const ConnectType& older, const ConnectType& newer) {
-  for (const ConnectType::Member& column : older.members) {
-    if (newer.member(column.name) == nullptr) {
-      return fmt::format("column {} was dropped or renamed", json_string(column.name));
+std::string column_change(const std::vector<std::string>& older,
+                          const std::vector<std::string>& newer,
+                          const std::vector<std::string>& newer_defaults) {
+  for (const std::string& name : older) {
+    if (std::ranges::count(newer, name) == 0) {
+      return fmt::format("column {} was dropped or renamed", json_string(name));
     }
   }
-  for (const std::string& name : newer.members_with_default) {
-    if (older.member(name) == nullptr) {
+  for (const std::string& name : newer_defaults) {
+    if (std::ranges::count(older, name) == 0) {
       return fmt::format("column {} was added with a default", json_string(name));
     }
   }
@@ -31,7 +34,7 @@ std::string column_change(const ConnectType& older, const ConnectType& newer) {
 
 // The events of different partitions arrive in any order, so their times tell which type is older.
 void ColumnWatch::observe(const ConnectType* row, const avro::detail::JsonTree& event) {
-  if (row == nullptr || row == last_ || has_warned_) {
+  if (row == nullptr || row == last_) {
     return;
   }
   const auto* const source = event.find("source");
@@ -40,18 +43,33 @@ void ColumnWatch::observe(const ConnectType* row, const avro::detail::JsonTree& 
   if (!time) {
     return;  // an import copies the rows again by itself
   }
-  const ConnectType* const other = std::exchange(last_, row);
-  const bool is_newer = *time >= std::exchange(last_time_, *time);
-  if (other == nullptr) {
-    return;
+  last_ = row;
+  std::vector<std::string> names(row->members.size());
+  std::ranges::transform(row->members, names.begin(), &ConnectType::Member::name);
+  std::string change;
+  if (*time < newest_.time) {
+    change = column_change(names, newest_.names, newest_defaults_);
+  } else {
+    if (!newest_.names.empty()) {
+      change = column_change(newest_.names, names, row->members_with_default);
+    }
+    newest_.names = std::move(names);
+    newest_.time = *time;
+    newest_defaults_ = row->members_with_default;
   }
-  const std::string change = is_newer ? column_change(*other, *row) : column_change(*row, *other);
-  if (!change.empty()) {
-    has_warned_ = true;
+  if (!change.empty() && std::exchange(last_change_, change) != change) {
     WEIR_WARN(
         "{} in the source table, and Debezium sends no events for the older rows, which therefore "
         "differ from the source; take a new snapshot",
         change);
+  }
+}
+
+void ColumnWatch::continue_with(const weir::internal::SourceColumns& columns) {
+  if (columns.time > newest_.time) {
+    newest_ = columns;
+    newest_defaults_.clear();
+    last_ = nullptr;
   }
 }
 

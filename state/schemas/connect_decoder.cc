@@ -122,6 +122,14 @@ std::vector<std::string_view> absent_members(const JsonTree& row, const state::C
   return names;
 }
 
+bool has_optional_default(const state::ConnectType& row, const JsonShape& shape) {
+  return std::ranges::any_of(shape.members, [&row](const JsonMember& member) {
+    return member.shape().kind == JsonShape::Kind::kOptional &&
+           std::find(row.members_with_default.begin(), row.members_with_default.end(),
+                     member.name) != row.members_with_default.end();
+  });
+}
+
 // A key type without one of the columns would merge different rows.
 Status select_key(JsonTree& key, const state::ConnectType*& type, const JsonShape& shape) {
   if (key.kind != JsonTree::Kind::kObject) {
@@ -185,6 +193,7 @@ class ConnectDecoder::Impl {
       value = {take_member(value.json, "after"), after};
       if (shape_ != nullptr) {
         row.notes.absent_members = absent_members(value.json, after, *shape_);
+        row.notes.has_default = after != nullptr && has_optional_default(*after, *shape_);
       }
     } else if (shape_ != nullptr) {
       WEIR_TRY(select_key(value.json, value.type, *shape_));
@@ -228,9 +237,11 @@ class ConnectDecoder::Impl {
       avro_.clear();
       embedded_.clear();
       last_ = nullptr;
-      columns_ = {};
+      columns_.forget_types();
     }
   }
+
+  state::ColumnWatch& columns() { return columns_; }
 
  private:
   struct Typed {
@@ -332,6 +343,14 @@ Result<ConnectDecoder::Row> ConnectDecoder::read(std::string_view json,
 
 void ConnectDecoder::trim_cache() {
   impl_->trim_cache();
+}
+
+const SourceColumns& ConnectDecoder::source_columns() const {
+  return impl_->columns().newest();
+}
+
+void ConnectDecoder::continue_with(const SourceColumns& columns) {
+  impl_->columns().continue_with(columns);
 }
 
 std::string_view special_number(std::string_view text) {

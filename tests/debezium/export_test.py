@@ -166,6 +166,18 @@ class Files(DebeziumCase):
             self.assertEqual(self.stderr.count("WARN"), 1 if warning else 0, self.stderr)
             self.assertIn(warning or "", self.stderr)
 
+    def test_a_change_of_columns_between_two_runs_is_reported_once(self):
+        for name, warning in (("schemas-added", '"level" was added with a default'),
+                              ("schemas-renamed", '"old_name" was dropped or renamed')):
+            lines = lzma.decompress(pathlib.Path(support.DATA, f"debezium/{name}.jsonl.xz").read_bytes()).splitlines()
+            snapshot = [line for line in lines if json.loads(json.loads(line)["value"])["payload"]["op"] == "r"]
+            changes = [line for line in lines if line not in snapshot]
+            self.create(topic=name)
+            for events, warnings in ((snapshot, 0), (changes, 1), (changes, 0)):
+                self.weir("produce", name, "--input-format", "json", stdin=b"\n".join(events) + b"\n")
+                self.weir("export", name, "--to-dir", f"{self.folder}/{name}", *DEBEZIUM)
+                self.assertEqual(self.stderr.count(warning), warnings, self.stderr)
+
     def test_values_outside_the_usual_ranges(self):
         cases = [("MicroTimestamp", 9223372036825200000, "infinity"), ("Timestamp", -9223372036832400000, "-infinity"),
                  ("Date", -2147472692, "infinity"), ("Date", 2932897, "+10000-01-01"), ("Date", -719529, "-0001-12-31"),

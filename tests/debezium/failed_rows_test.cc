@@ -78,14 +78,22 @@ class FailedRows : public ::testing::Test {
         R"({{"schema":{{"type":"struct","fields":[{{"field":"after","type":"struct"}}]}},)"
         R"("payload":{{"op":"{}","after":{{{}}}}}}})",
         operation, columns);
+    return send_event(key, event);
+  }
+
+  std::string send_event(const char* key, const std::string& event) {
+    write_event(key, event, {});
+    return run();
+  }
+
+  void write_event(const char* key, const std::string& event, HeadersView headers) {
     const auto sink = log_.make_sink({}).value();
     const RecordRef record{.key = key != nullptr ? NullableBytes(ByteView(key)) : NullableBytes(),
                            .value = ByteView(event),
                            .timestamp = clock_.now(),
-                           .headers = {}};
+                           .headers = headers};
     EXPECT_TRUE(succeeds(sink->send(sink->open_topic("in")->handle, PartitionId(0), {&record, 1})));
     EXPECT_TRUE(succeeds(sink->flush().status()));
-    return run();
   }
 
   Status drain() {
@@ -179,6 +187,17 @@ TEST_F(FailedRows, AnUnchangedRowIsForwardedOnlyIfItExpires) {
   reader_ = Reader::kExpiringTable;
   EXPECT_EQ(send("1", R"("amount":5,"seen":3)"), "");
   EXPECT_THAT(seen_, ElementsAre(5, 5));
+}
+
+TEST_F(FailedRows, AColumnThatGetsADefaultBetweenTwoRunsIsReported) {
+  const std::string with_default =
+      R"({"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[)"
+      R"({"field":"discount","type":"int64","default":2}]}]},)"
+      R"("payload":{"op":"c","after":{"amount":7,"discount":2}}})";
+  EXPECT_EQ(send("1", R"("amount":5)"), "");
+  EXPECT_THAT(logged_.text(), ::testing::Not(HasSubstr("gained a column")));
+  EXPECT_EQ(send_event("2", with_default), "");
+  EXPECT_THAT(logged_.text(), HasSubstr("topic in have gained a column"));
 }
 
 TEST_F(FailedRows, StopATableWithoutAStore) {

@@ -63,10 +63,13 @@ void DecodedBatch::continue_at(const ExportPosition& position) {
 
 void DecodedBatch::load_columns(const ExportPosition& position) {
   renamed_fields_.add(position.protobuf_fields);
+  values_.continue_with({position.source_columns, position.source_columns_ms});
 }
 
 void DecodedBatch::save_columns(ExportPosition& position) const {
   position.protobuf_fields = renamed_fields_.fields();
+  position.source_columns = values_.source_columns().names;
+  position.source_columns_ms = values_.source_columns().time;
 }
 
 std::optional<std::uint32_t> DecodedBatch::deleted_key(std::size_t index) const {

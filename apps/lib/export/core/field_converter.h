@@ -48,6 +48,9 @@ class FieldConverter {
   Error unreadable(std::string_view reason) const;
   // Invalidates the schemas that were returned, if more than 1,000 are cached.
   void trim_cache();
+  // See ConnectDecoder.
+  const internal::SourceColumns& source_columns() const { return connect_.source_columns(); }
+  void continue_with(const internal::SourceColumns& columns) { connect_.continue_with(columns); }
 
  private:
   enum class Kind : std::uint8_t {

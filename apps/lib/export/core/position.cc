@@ -44,6 +44,10 @@ std::string columns_members(const ExportPosition& position) {
   if (!position.protobuf_fields.empty()) {
     members["protobuf_fields"] = position.protobuf_fields;
   }
+  if (!position.source_columns.empty()) {
+    members["source_columns"] = position.source_columns;
+    members["source_columns_ms"] = position.source_columns_ms;
+  }
   const std::string text = members.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   return members.empty() ? std::string() : "," + text.substr(1, text.size() - 2);
 }
@@ -79,6 +83,8 @@ Result<ExportPosition> position_from(const nlohmann::json& stored) {
   position.grown_from = stored.value("grown_from", 0);
   position.types = stored.value("types", std::string());
   position.protobuf_fields = stored.value("protobuf_fields", std::set<std::string>());
+  position.source_columns = stored.value("source_columns", std::vector<std::string>());
+  position.source_columns_ms = stored.value("source_columns_ms", std::int64_t{0});
   position.has_legacy_forms = stored.value("legacy_forms", !stored.contains("last_records"));
   for (const auto& [topic, partitions] : stored.value("redriven", StoredRedrives())) {
     for (const auto& [next, last, checksum] : partitions) {

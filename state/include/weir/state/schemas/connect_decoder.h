@@ -31,6 +31,13 @@ struct ChangeNotes {
   Status misfit = {};     // why a well-formed key or row is no value of the type
   std::string json = {};  // of a key
   std::vector<std::string_view> absent_members = {};  // optional ones without a column
+  bool has_default = false;                           // the column of some optional member
+};
+
+// The columns of the newest row that was read, and the source's time of an event that had them.
+struct SourceColumns {
+  std::vector<std::string> names = {};
+  std::int64_t time = 0;
 };
 
 // Converts what Connect's JSON and Avro converters wrote to JSON in the forms of SchemaField::Type.
@@ -70,6 +77,11 @@ class ConnectDecoder {
   Result<Row> read(std::string_view json, const std::shared_ptr<const WriterSchema>& writer,
                    std::string& out);
   void trim_cache();
+
+  // It warns of a change of these columns that leaves older rows wrong.
+  const SourceColumns& source_columns() const;
+  // Adopts the columns that an earlier run has read, unless it knows newer ones.
+  void continue_with(const SourceColumns& columns);
 
  private:
   class Impl;

@@ -52,6 +52,9 @@ struct ExportPosition {
   std::map<std::string, std::vector<Partition>> redriven = {};
   /// "MESSAGE NUMBER NAME" for each field of the Protobuf values so far, which reveals a renaming.
   std::set<std::string> protobuf_fields = {};
+  /// The columns in the newest of Debezium's events so far, which reveal a change of the table.
+  std::vector<std::string> source_columns = {};
+  std::int64_t source_columns_ms = 0;  ///< The source's time of an event with those columns.
 
   /// Returns the stored form (`docs/internals/formats/export.md`).
   std::string to_json() const;
