@@ -120,6 +120,9 @@ void ChangeReader::send_row(const ChangeNotes* key, const ChangeNotes* event, Fl
     });
     return;
   }
+  if (event != nullptr && key_shifts_.loses_row(key->json, flow.record.headers, *event)) {
+    WEIR_WARN("a transaction of topic {} {}", topic_, KeyShiftWatch::kProblem);
+  }
   if (!key->misfit.ok() || (event != nullptr && !event->misfit.ok())) {
     send_misfit(*key, event, flow);
   } else if (event != nullptr && has_lost_column(*event)) {

@@ -1,3 +1,4 @@
+#include "state/avro/logical_text.h"
 #include "state/schemas/avro_format.h"
 #include "state/schemas/column_watch.h"
 #include "state/schemas/connect_value.h"
@@ -79,6 +80,17 @@ Result<bool> check_change_event(const JsonTree& event) {
                  "relational table's topic, written without the ExtractNewRecordState transform");
   }
   return true;
+}
+
+std::int64_t transaction_of(const JsonTree& event) {
+  const JsonTree* const source = event.find("source");
+  for (const char* name : {"txId", "ts_ms"}) {
+    const JsonTree* const field = source != nullptr ? source->find(name) : nullptr;
+    if (field != nullptr && field->kind == JsonTree::Kind::kNumber) {
+      return avro::detail::parse_integer(field->text).value_or(0);
+    }
+  }
+  return 0;
 }
 
 // Only the columns that are read matter.
@@ -183,8 +195,11 @@ class ConnectDecoder::Impl {
     Row row;
     if (content_ == ConnectContent::kChangeEvent) {
       WEIR_TRY_ASSIGN(const bool has_row, check_change_event(value.json));
+      row.notes.transaction = transaction_of(value.json);
       if (!has_row) {
-        return Row{.is_deleted = true};
+        row.is_deleted = true;
+        row.notes.is_deleted = true;
+        return row;
       }
       const state::ConnectType* const after =
           value.type != nullptr ? value.type->member("after") : nullptr;
@@ -397,7 +412,6 @@ Result<ChangeNotes> read_change_field(ByteView bytes, SerdeContext* context, Con
   std::string json;
   WEIR_TRY_ASSIGN(ConnectDecoder::Row row, cache.rows.read(bytes, writer, json));
   ChangeNotes notes = std::move(row.notes);
-  notes.is_deleted = row.is_deleted;
   notes.has_schema = row.has_schema;
   if (!notes.is_deleted && notes.misfit.ok()) {
     notes.misfit = read_shaped_json(json, shape, value);

@@ -178,6 +178,22 @@ class Files(DebeziumCase):
                 self.weir("export", name, "--to-dir", f"{self.folder}/{name}", *DEBEZIUM)
                 self.assertEqual(self.stderr.count(warning), warnings, self.stderr)
 
+    def test_an_update_that_shifts_a_deferrable_key_is_reported(self):
+        def move(old, new, transaction):
+            """The events and headers of a changed key in schemas-ordinary."""
+            source = {"txId": transaction, "ts_ms": 1}
+            return [{"key": to_json({"id": key}), "value": value and to_json(value | {"source": source}),
+                     "headers": [[f"__debezium.{header}", to_json({"id": other})]]}
+                    for key, value, header, other in ((old, {"op": "d"}, "newkey", new), (old, None, "newkey", new),
+                                                      (new, {"op": "c", "after": {"id": new}}, "oldkey", old))]
+
+        self.create()
+        for events, warnings in ((move(3, 4, 7) + move(2, 3, 7) + move(4, 5, 8), 0),
+                                 (move(1, 2, 9) + move(2, 3, 9) + move(3, 4, 9), 1)):
+            self.weir("produce", "t", "--input-format", "json", stdin="\n".join(map(json.dumps, events)).encode())
+            self.export(*DEBEZIUM)
+            self.assertEqual(self.stderr.count("deferrable"), warnings, self.stderr)
+
     def test_values_outside_the_usual_ranges(self):
         cases = [("MicroTimestamp", 9223372036825200000, "infinity"), ("Timestamp", -9223372036832400000, "-infinity"),
                  ("Date", -2147472692, "infinity"), ("Date", 2932897, "+10000-01-01"), ("Date", -719529, "-0001-12-31"),

@@ -59,7 +59,7 @@ class FailedRows : public ::testing::Test {
       table.to_stream().for_each([this](const std::int32_t& /*key*/,
                                         const std::optional<Sale>& sale,
                                         const RecordContext& record) {
-        EXPECT_TRUE(record.headers.empty());
+        EXPECT_EQ(record.headers.count(), record.headers.last("__debezium.oldkey") ? 1U : 0U);
         seen_.push_back(sale ? sale->net() : kDeleted);
       });
     }
@@ -198,6 +198,25 @@ TEST_F(FailedRows, AColumnThatGetsADefaultBetweenTwoRunsIsReported) {
   EXPECT_THAT(logged_.text(), ::testing::Not(HasSubstr("gained a column")));
   EXPECT_EQ(send_event("2", with_default), "");
   EXPECT_THAT(logged_.text(), HasSubstr("topic in have gained a column"));
+}
+
+TEST_F(FailedRows, AnUpdateThatShiftsADeferrableKeyIsReported) {
+  const auto move_row = [this](const char* from, const char* to, int transaction) {
+    const std::string source = fmt::format(R"("source":{{"txId":{}}})", transaction);
+    Headers headers;
+    headers.add("__debezium.oldkey", ByteView(from));
+    write_event(from, R"({"op":"d",)" + source + "}", {});
+    write_event(to, R"({"op":"c","after":{"amount":5},)" + source + "}", headers.view());
+  };
+  move_row("3", "4", 7);
+  move_row("2", "3", 7);
+  move_row("4", "5", 8);
+  EXPECT_EQ(run(), "");
+  EXPECT_THAT(logged_.text(), ::testing::Not(HasSubstr("deferrable")));
+  move_row("1", "2", 9);
+  move_row("2", "3", 9);
+  EXPECT_EQ(run(), "");
+  EXPECT_THAT(logged_.text(), HasSubstr("deferrable"));
 }
 
 TEST_F(FailedRows, StopATableWithoutAStore) {

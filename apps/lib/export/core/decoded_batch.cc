@@ -2,6 +2,7 @@
 
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/endian.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
@@ -99,8 +100,8 @@ Status DecodedBatch::add(PartitionId partition, const RecordView& record) {
     members_.push_back({typed_->window_columns[0].name, decoded.window->start});
     members_.push_back({typed_->window_columns[1].name, decoded.window->end});
   }
-  WEIR_TRY_ASSIGN(const bool has_value, decode(typed_ ? typed_->values : values_, record.value,
-                                               record.headers, decoded.value));
+  WEIR_TRY_ASSIGN(const bool has_value,
+                  decode(typed_ ? typed_->values : values_, record.value, record, decoded.value));
   if (decoded.window) {
     decoded.value.schema = with_window_columns(decoded.value.schema);
   }
@@ -130,7 +131,7 @@ Status DecodedBatch::decode_key(const RecordView& record, ExportRecord& decoded)
   if (typed_ && typed_->types.split_key && !record.key.is_null()) {
     return decode_windowed_key(*typed_, record, decoded);
   }
-  return decode(typed_ ? typed_->keys : keys_, record.key, record.headers, decoded.key).status();
+  return decode(typed_ ? typed_->keys : keys_, record.key, record, decoded.key).status();
 }
 
 Status DecodedBatch::decode_windowed_key(Typed& typed, const RecordView& record,
@@ -140,7 +141,7 @@ Status DecodedBatch::decode_windowed_key(Typed& typed, const RecordView& record,
     return typed.keys.unreadable("it is too short for the window that the application recorded");
   }
   const std::size_t first_member = members_.size();
-  WEIR_TRY(decode(typed.keys, parts->key, record.headers, decoded.key).status());
+  WEIR_TRY(decode(typed.keys, parts->key, record, decoded.key).status());
   const ExportWindow window{keep_time(parts->start), keep_time(parts->end), parts->local_start};
   decoded.window = window;
   if (!keys_identify_rows_) {
@@ -172,12 +173,16 @@ std::span<const SchemaField> DecodedBatch::with_window_columns(
 }
 
 Result<bool> DecodedBatch::decode(FieldConverter& converter, NullableBytes bytes,
-                                  HeadersView headers, ExportField& field) {
+                                  const RecordView& record, ExportField& field) {
   if (bytes.is_null()) {
     return false;
   }
   WEIR_TRY_ASSIGN(const FieldConverter::Converted converted,
-                  converter.convert(bytes.view(), headers, arena_));
+                  converter.convert(bytes.view(), record.headers, arena_));
+  if (converted.event != nullptr &&
+      key_shifts_.loses_row(record.key.view_or_empty(), record.headers, *converted.event)) {
+    WEIR_WARN("a transaction of topic {} {}", options_.topic, internal::KeyShiftWatch::kProblem);
+  }
   if (converted.is_deleted) {
     return false;
   }

@@ -5,6 +5,7 @@
 #include "apps/lib/input/json/json_splitter.h"
 
 #include <weir/export/export.h>
+#include <weir/state/schemas/key_shift_watch.h>
 
 #include <deque>
 #include <map>
@@ -75,7 +76,7 @@ class DecodedBatch {
   Status split(const FieldConverter& converter, const FieldConverter::Form& form,
                std::vector<ExportMember>& members, ExportField& field);
   // Returns false for null and for the event of a deletion.
-  Result<bool> decode(FieldConverter& converter, NullableBytes bytes, HeadersView headers,
+  Result<bool> decode(FieldConverter& converter, NullableBytes bytes, const RecordView& record,
                       ExportField& field);
 
   FieldConverter keys_;
@@ -84,6 +85,7 @@ class DecodedBatch {
   const ExportOptions& options_;
   const bool keys_identify_rows_;
   RenamedFieldWarning renamed_fields_;
+  internal::KeyShiftWatch key_shifts_;
   TextArena arena_;
   JsonSplitter splitter_{arena_};
   std::vector<ExportRecord> records_;

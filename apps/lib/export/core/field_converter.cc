@@ -259,13 +259,16 @@ Result<FieldConverter::Converted> FieldConverter::convert_connect(
         "decimals and bytes as Base64, and JSON as strings; set the converter's schemas.enable to "
         "true");
   }
+  event_ = std::move(row->notes);
   // Bytes have the form that they have in Avro, whatever the converter.
   return Converted{{arena.keep(row_), row->fields},
                    row->has_schema ? std::optional(SchemaFormat::kAvro) : std::nullopt,
                    row->is_deleted,
                    {},
                    false,
-                   std::move(row->documents)};
+                   std::move(row->documents),
+                   nullptr,
+                   &event_};
 }
 
 }  // namespace weir::exporting

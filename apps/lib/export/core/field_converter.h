@@ -34,6 +34,7 @@ class FieldConverter {
     std::vector<internal::ConnectDecoder::Document> documents = {};
     // Set for the first value with this Protobuf schema. Valid until trim_cache().
     const WriterSchema* new_protobuf_schema = nullptr;
+    const internal::ChangeNotes* event = nullptr;  // valid until the next convert()
   };
 
   // `registry` may be null, and otherwise must outlive the converter.
@@ -91,6 +92,7 @@ class FieldConverter {
   bool keeps_legacy_forms_ = false;
   bool warned_of_proto2_ = false;
   bool warned_of_no_schema_ = false;
+  internal::ChangeNotes event_;
   std::string row_;
   std::string json_;
 };

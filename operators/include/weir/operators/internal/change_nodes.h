@@ -5,6 +5,7 @@
 #include <weir/operators/no_key.h>
 #include <weir/state/json_serde.h>
 #include <weir/state/schemas/connect_decoder.h>
+#include <weir/state/schemas/key_shift_watch.h>
 
 #include <optional>
 #include <string>
@@ -61,6 +62,7 @@ class ChangeReader : public Node {
   // The most optional members that one event had columns for. It is committed with the offsets.
   std::int64_t& columns_max_;
   std::vector<std::string_view> reported_members_;
+  KeyShiftWatch key_shifts_;
   bool has_reported_change_ = false;
 };
 

@@ -32,6 +32,7 @@ struct ChangeNotes {
   std::string json = {};  // of a key
   std::vector<std::string_view> absent_members = {};  // optional ones without a column
   bool has_default = false;                           // the column of some optional member
+  std::int64_t transaction = 0;  // its id in the source, or else its time; 0 if it is unknown
 };
 
 // The columns of the newest row that was read, and the source's time of an event that had them.
@@ -56,7 +57,7 @@ class ConnectDecoder {
     bool has_schema = false;
     std::span<const SchemaField> fields = {};  // valid until trim_cache()
     std::vector<Document> documents = {};      // only without a shape
-    ChangeNotes notes = {};                    // only with one; a misfit is then no error
+    ChangeNotes notes = {};                    // complete only with one; a misfit is then no error
   };
 
   // With a `shape`, the JSON is what JsonSerde reads as that type, and a kRow is its key: all
