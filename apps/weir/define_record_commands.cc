@@ -237,7 +237,7 @@ void define_mirror(CommandLine& line) {
   command.add_flag("--append", options.append,
                    "Start a new copy in a topic that already has records");
   command.add_flag("--accept-loss", options.accept_loss,
-                   "Continue if the source removed records or tombstones before they were copied");
+                   "Continue if the source or the target has lost records or tombstones");
   command
       .add_option("--mirror-id", options.id, "Name of the saved position; use one per source log")
       ->capture_default_str();

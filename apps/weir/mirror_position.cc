@@ -26,6 +26,14 @@ int version_of(const MirrorPosition& position) {
                                                                  : kPositionVersion;
 }
 
+std::optional<internal::HistoryId> history_member(const nlohmann::json& json, const char* name) {
+  const auto found = json.find(name);
+  if (found == json.end() || found->is_null()) {
+    return std::nullopt;
+  }
+  return found->get<internal::HistoryId>();
+}
+
 Result<MirrorPosition> position_from_json(const nlohmann::json& json, Timestamp written_at) {
   const nlohmann::json& version = json.at("version");
   const auto hash = json.value("keyHash", nlohmann::json());
@@ -46,9 +54,10 @@ Result<MirrorPosition> position_from_json(const nlohmann::json& json, Timestamp 
                                    Offset(entry.at(1).get<std::int64_t>()),
                                    entry.at(2).get<std::uint32_t>()});
   }
-  if (const auto history = json.find("history"); history != json.end() && !history->is_null()) {
-    position.history = history->get<internal::HistoryId>();
-  }
+  position.history = history_member(json, "history");
+  position.target_history = history_member(json, "targetHistory");
+  position.positions_history = history_member(json, "positionsHistory");
+  position.target_ends = json.value("targetEnds", std::vector<std::int64_t>());
   position.uses_modulo = json.value("modulo", false);
   position.key_delimiter = json.value("keyDelimiter", std::string());
   position.grows_with_source = json.value("growsWithSource", false);
@@ -97,6 +106,9 @@ std::string MirrorPosition::encode() const {
        {"clean", is_clean},
        {"partitions", report::array_of(partitions, offsets)},
        {"history", history ? Json(*history) : Json()},
+       {"targetHistory", target_history ? Json(*target_history) : Json()},
+       {"positionsHistory", positions_history ? Json(*positions_history) : Json()},
+       {"targetEnds", Json(target_ends)},
        {"modulo", uses_modulo},
        {"keyDelimiter", key_delimiter},
        {"keyHash", key_hash ? Json(std::string(internal::name_of(*key_hash))) : Json()},

@@ -51,6 +51,10 @@ struct MirrorPosition {
   bool grows_with_source = false;  // numbers were kept until `key_hash` was set
   std::int32_t families = 0;  // with `uses_modulo`: the source's count before it grew by a multiple
   std::int32_t grown_from = 0;  // the source's earlier count while an added partition is held
+  // Of the target and of the topic of positions, when they were last checked.
+  std::optional<internal::HistoryId> target_history;
+  std::optional<internal::HistoryId> positions_history;
+  std::vector<std::int64_t> target_ends;  // offsets that the target's partitions have reached
 
   std::string encode() const;
   // `written_at` is the timestamp of the record. Errors: kCorrupt, kUnsupported.

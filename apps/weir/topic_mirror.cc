@@ -3,6 +3,7 @@
 #include "apps/lib/import/core/history_config.h"
 #include "apps/weir/mirror_growth.h"
 #include "apps/weir/mirror_placement.h"
+#include "apps/weir/mirror_target.h"
 
 #include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/murmur2.h>
@@ -112,6 +113,7 @@ Result<std::unique_ptr<TopicMirror>> TopicMirror::open(const MirrorContext& cont
   self->may_compress_ = !context.options.compression.has_value();
   WEIR_TRY(self->open_writer(context.compression));
   WEIR_TRY(self->choose_position());
+  WEIR_TRY(self->check_target());
   MirrorPosition& position = self->position_;
   self->checks_partitioner_ = position.key_partitions > 1 && !position.uses_modulo &&
                               position.key_delimiter.empty() && self->source_.partitions > 1 &&
@@ -228,6 +230,24 @@ Status TopicMirror::check_source(std::optional<internal::HistoryId> history) {
   return {};
 }
 
+// After a refusal, close() must still save the state that the next run refuses too.
+Status TopicMirror::check_target() {
+  MirrorPosition examined = position_;
+  WEIR_TRY_ASSIGN(const TargetDoubt doubt,
+                  reexamine_target(context_.target.admin(), target_, examined));
+  if (doubt.kind != TargetDoubt::Kind::kNone) {
+    const std::string problem = doubt.cause + ", so the copy may lack records or repeat some";
+    if (doubt.kind == TargetDoubt::Kind::kLoss && !context_.options.accept_loss) {
+      return Error(Errc::kInvalidArgument,
+                   fmt::format("{}; delete target topic {} to start over, or add --accept-loss",
+                               problem, target_.name));
+    }
+    warn(problem);
+  }
+  position_ = std::move(examined);
+  return {};
+}
+
 Status TopicMirror::start_reading(std::optional<Timestamp> from_time) {
   WEIR_TRY_ASSIGN(internal::GrownTopic grown,
                   internal::describe_growth(context_.source, source_.name));
@@ -332,6 +352,7 @@ Status TopicMirror::refresh() {
                  "the source was deleted and recreated; delete the target topic to start over");
   }
   WEIR_TRY(check_origins());
+  WEIR_TRY(check_target());
   tombstones_->update_settings(now.config);
   if (tombstones_->may_compact()) {
     WEIR_TRY(note_source_ends());
@@ -367,6 +388,9 @@ Result<std::uint64_t> TopicMirror::step(Duration timeout) {
   Result<std::uint64_t> copied = copy_and_commit(timeout);
   if (!copied.ok() && copied.error().code() == Errc::kInvalidRecord) {
     WEIR_TRY(check_not_sealed(context_.target.admin(), target_));  // with weir.ordered
+  }
+  if (copied.ok() && !context_.options.follow && is_caught_up()) {
+    WEIR_TRY(check_target());
   }
   return copied;
 }

@@ -38,7 +38,7 @@ class TopicMirror {
   // Copies and commits for a fraction of a second, waiting up to `timeout` for the first records.
   // Follows the growth of both topics. Returns the number of records.
   Result<std::uint64_t> step(Duration timeout);
-  // Repeats the checks of the source and for cycles.
+  // Repeats the checks of the source, of the target and for cycles.
   Status refresh();
   // Commits what was written and records the clean stop.
   Status close();
@@ -59,6 +59,7 @@ class TopicMirror {
   Status check_resumed_position(std::int64_t target_offsets,
                                 std::optional<internal::HistoryId> history);
   Status check_source(std::optional<internal::HistoryId> history);
+  Status check_target();
   Status follow_growth();
   Result<std::uint64_t> copy_and_commit(Duration timeout);
   Status start_reading(std::optional<Timestamp> from_time);

@@ -10,7 +10,7 @@ from nodes import Nodes
 from support import BIN, TIMEOUT, Case
 
 WEIR = os.path.join(BIN, "weir")
-TOPICS = {"t": (), "quiet": (), "work.dlq": (), "_schemas": ("--config", "cleanup.policy=compact")}
+TOPICS = {"t": (), "quiet": (), "inbound": (), "work.dlq": (), "_schemas": ("--config", "cleanup.policy=compact")}
 
 
 def numbers(first, last):
@@ -160,7 +160,18 @@ class UncleanElection(HistoryCase):
             self.weir("cluster", "reassign", topic, "--partition", "0", "--replicas", "1,2")
         self.weir("cluster", "status", "--wait")
         self.write_shared()
+        outside = ("--data", self.path("outside"))
+        inbound = ("mirror", "inbound", "--from-data", outside[1])
+        self.offline(*outside, "topic", "create", "inbound")
+
+        def copy_inbound(first, last):
+            pathlib.Path(self.path("lines")).write_bytes(numbers(first, last))
+            self.offline(*outside, "produce", "inbound", self.path("lines"))
+            self.weir(*inbound)
+
+        copy_inbound(1, 3)
         self.nodes.stop(2)
+        copy_inbound(4, 4)
         self.write_lost()
         followed = ("--data", self.path("followed"), "consume", "t")
         follower = self.enterContext(subprocess.Popen(
@@ -179,6 +190,12 @@ class UncleanElection(HistoryCase):
         self.assertIn(b"truncated", follower.communicate(timeout=TIMEOUT)[1])
         self.assertNotEqual(follower.returncode, 0)
         self.assertEqual(self.offline(*followed), numbers(1, 120))
+
+        # Other records hide that the target of this mirror has become shorter.
+        self.weir("produce", "inbound", stdin=numbers(11, 20))
+        self.assert_fails(2, "inbound has had an unclean election", "--accept-loss", arguments=inbound)
+        self.weir(*inbound, "--accept-loss")
+        self.weir(*inbound)
         self.check(self.nodes.data(2) / "log/t-0/leader-epoch-checkpoint")
 
 

@@ -97,6 +97,20 @@ class Failures(Directories):
         self.assert_fails(2, "--append", arguments=self.arguments())
         self.assertEqual((self.mirror("--append"), self.mirror("--append"), len(self.copied())), (2, 0, 4))
 
+    def test_a_target_that_has_become_shorter_is_refused(self):
+        self.create(self.source, 1)
+        self.put(sample(0, 2))
+        self.mirror()
+        saved = json.loads(self.weir(*self.target, "consume", "orders.mirrored").splitlines()[-1])
+        self.assertGreaterEqual(saved["targetEnds"][0], 2)
+        self.weir(*self.target, "produce", "orders.mirrored", "--parse-key",
+                  stdin=f"orders/default\t{json.dumps(saved | {'targetEnds': [9]})}".encode())
+        for _ in range(2):
+            self.assert_fails(2, "orders-0", "had reached 9", "--accept-loss", arguments=self.arguments())
+        self.mirror("--accept-loss")
+        self.assertIn("may lack records", self.stderr)
+        self.assertEqual((self.mirror(), self.stderr), (0, ""))
+
     def test_a_missing_source_creates_nothing(self):
         self.create(self.source, 1)
         for name in ("order", "x*"):
