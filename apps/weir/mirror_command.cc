@@ -7,6 +7,7 @@
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/input/iso_time.h"
 #include "apps/lib/report/json_values.h"
+#include "apps/weir/mirror_reporter.h"
 #include "apps/weir/mirror_selection.h"
 #include "apps/weir/topic_mirror.h"
 
@@ -60,9 +61,17 @@ class MirrorRun {
     add(topics);
     Status done = copy_all();
     for (auto& [topic, copy] : copies_) {
+      const bool was_open = copy.mirror != nullptr;
       const Status closed = close(copy);
       if (done.ok() && !closed.ok()) {
         done = mirror_error(topic, closed.error());
+      }
+      // Otherwise the target is unavailable, or another mirror reports. Silence is a finding too.
+      if (was_open && closed.ok()) {
+        copy.reporter.report(
+            context_, topic,
+            done.ok() ? MirrorReporter::State::kStopped : MirrorReporter::State::kFailed,
+            done.ok() ? std::string() : done.error().message());
       }
     }
     if (!done.ok()) {
@@ -85,6 +94,7 @@ class MirrorRun {
     MonotonicTime refresh_at{};  // also when a failed mirror is reopened
     MonotonicTime copied_at = system_clock().monotonic();
     std::optional<MonotonicTime> failing_since;
+    MirrorReporter reporter;
   };
 
   void add(const std::set<std::string>& topics) {
@@ -202,6 +212,7 @@ class MirrorRun {
       return Error(Errc::kTimedOut, stepped.error().message());
     }
     WEIR_TRY(std::move(stepped));
+    copy.reporter.report(context_, topic, MirrorReporter::State::kRunning);
     if (copy.records > before) {
       copy.copied_at = now;
       copy.refresh_at = is_idle ? now : copy.refresh_at;

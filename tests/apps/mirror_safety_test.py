@@ -109,6 +109,10 @@ class Tombstones(Logs):
         follower.send_signal(signal.SIGCONT)
         self.assertIn("deleted keys", follower.communicate(timeout=TIMEOUT)[1])
         self.assertEqual(follower.returncode, 1)
+        status = subprocess.run(self.command("weir", *self.b, "status", "-o", "json"), capture_output=True,
+                                timeout=TIMEOUT, check=False)
+        failed, = (one for one in json.loads(status.stdout)["findings"] if one["kind"] == "mirrorFailed")
+        self.assertRegex(failed["text"], "mirror of t to t has failed: .*deleted keys")
 
     def test_compaction_that_keeps_its_tombstones_is_no_loss(self):
         self.create(retention_ms=86_400_000)

@@ -76,6 +76,20 @@ TEST_F(JobFindings, AnImportThatHoldsBackItsSourceIsReported) {
   EXPECT_TRUE(groups.empty());
 }
 
+TEST_F(JobFindings, AMirrorThatHasStoppedIsNamed) {
+  const auto of_mirror = [this](const std::string& fields, Timestamp now) {
+    return kinds("weir.mirror.t.1", "weir-job-1 " + fields + "\norders to t\nbad record", now);
+  };
+  EXPECT_EQ(of_mirror("running 1 5000 0 0", 24'999), "");
+  EXPECT_EQ(of_mirror("running 1 5000 0 0", 25'000), "mirrorStopped");
+  EXPECT_EQ(of_mirror("stopped 1 5000 5000 0", 14'999), "");
+  EXPECT_EQ(of_mirror("stopped 1 5000 5000 0", 15'000), "mirrorStopped");
+  EXPECT_EQ(findings.at(0).text, "The mirror of orders to t was stopped.");
+  EXPECT_EQ(of_mirror("failed 1 5000 5000 0", 5000), "mirrorFailed");
+  EXPECT_EQ(findings.at(0).text, "The mirror of orders to t has failed: bad record.");
+  EXPECT_TRUE(groups.empty());
+}
+
 TEST_F(JobFindings, ARunningExportLagsOnlyBeyondItsCommitInterval) {
   for (const std::int64_t age : {359'999, 360'000}) {
     lag_ms = age;

@@ -1,5 +1,7 @@
 #include "apps/lib/report/job_findings.h"
 
+#include "apps/lib/report/mirror_findings.h"
+
 #include <weir/runtime/internal/job_record.h>
 
 #include <fmt/format.h>
@@ -193,6 +195,8 @@ void find_job_problems(std::vector<GroupProgress>& groups, Timestamp now,
       kept.push_back(std::move(progress));
     } else if (id.starts_with(weir::internal::kBackupGroupPrefix)) {
       problem = backup_problem(id, *record, now);
+    } else if (id.starts_with(weir::internal::kMirrorGroupPrefix)) {
+      problem = mirror_problem(id, *record, now);
     } else if (id.starts_with(weir::internal::kImportGroupPrefix)) {
       problem = import_problem(id, *record, now);
       if (auto degradation = import_degradation(id, *record)) {

@@ -20,10 +20,11 @@ namespace weir::internal {
 inline constexpr std::string_view kExportGroupPrefix = "weir.export.";
 inline constexpr std::string_view kBackupGroupPrefix = "weir.backup.";
 inline constexpr std::string_view kImportGroupPrefix = "weir.import.";
+inline constexpr std::string_view kMirrorGroupPrefix = "weir.mirror.";
 
 inline bool is_job_group(std::string_view group) {
   return group.starts_with(kExportGroupPrefix) || group.starts_with(kBackupGroupPrefix) ||
-         group.starts_with(kImportGroupPrefix);
+         group.starts_with(kImportGroupPrefix) || group.starts_with(kMirrorGroupPrefix);
 }
 
 inline std::string export_group(std::string_view topic, std::string_view location) {
@@ -34,12 +35,16 @@ inline std::string import_group(std::string_view name) {
   return fmt::format("{}{}", kImportGroupPrefix, name);
 }
 
+inline std::string mirror_group(std::string_view target, std::string_view position_key) {
+  return fmt::format("{}{}.{:08x}", kMirrorGroupPrefix, target, crc32c(position_key));
+}
+
 inline std::string backup_group(std::string_view location) {
   return fmt::format("{}{:08x}", kBackupGroupPrefix, crc32c(location));
 }
 
-// What an import, export or backup says about itself, in the metadata of an offset of its own group.
-// It is only displayed: no job resumes from it.
+// What an import, export, mirror or backup says about itself, in the metadata of an offset of its
+// own group. It is only displayed: no job resumes from it.
 struct JobRecord {
   enum class State : std::uint8_t { kRunning, kPaused, kStopped, kFailed, kFinished };
   static constexpr std::array<std::string_view, 5> kStates = {"running", "paused", "stopped",
