@@ -229,6 +229,10 @@ void throw_column_not_finite(const std::string& column, double value) {
                             column, std::isnan(value) ? std::abs(value) : value));
 }
 
+void throw_extreme_of_nan(const std::string& column) {
+  refuse_column(column + " got nan; to skip such values, make its member a std::optional");
+}
+
 void throw_column_narrowing(const std::string& column, long double value) {
   refuse_column(fmt::format(
       "the member of {} cannot hold the value {}; give it the type of the values", column, value));

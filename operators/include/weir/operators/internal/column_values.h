@@ -18,6 +18,7 @@ namespace weir::internal {
 
 [[noreturn]] void throw_column_overflow(const std::string& column);
 [[noreturn]] void throw_column_not_finite(const std::string& column, double value);
+[[noreturn]] void throw_extreme_of_nan(const std::string& column);
 [[noreturn]] void throw_column_narrowing(const std::string& column, long double value);
 
 template <class Pointer>
@@ -154,7 +155,7 @@ void require_finite([[maybe_unused]] const T& value, [[maybe_unused]] const std:
   }
 }
 
-// A NaN compares with nothing, so as the first value it would hide all others.
+// A NaN compares with nothing, so it is no extreme. A row of 0.6 can still have one.
 template <class T>
 bool is_nan([[maybe_unused]] const T& value) {
   if constexpr (std::is_floating_point_v<T>) {
