@@ -9,12 +9,16 @@
 #include <algorithm>
 #include <map>
 #include <numeric>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
 namespace {
 
-using EnclosingShapes = std::vector<const JsonShape*>;
+struct LayoutContext {
+  std::vector<const JsonShape*> enclosing = {};
+  bool names_characters = false;
+};
 
 // The order of the members of each struct, by their sorted names. It is not in the layout, because
 // that is recorded, and reordering members does not change a type.
@@ -55,7 +59,7 @@ class MemberOrders {
   std::map<std::vector<std::string>, std::vector<std::size_t>> orders_ WEIR_GUARDED_BY(mutex_);
 };
 
-std::string shape_layout(const JsonShape& shape, EnclosingShapes enclosing);
+std::string shape_layout(const JsonShape& shape, LayoutContext context);
 
 std::string integer_layout(const JsonShape& shape) {
   if (shape.tick_numerator != 0) {
@@ -65,14 +69,14 @@ std::string integer_layout(const JsonShape& shape) {
   return fmt::format("{}int{}", shape.is_signed ? "" : "u", 8 * shape.size);
 }
 
-std::string parts_layout(const JsonShape& shape, const EnclosingShapes& enclosing) {
+std::string parts_layout(const JsonShape& shape, const LayoutContext& context) {
   std::vector<std::string> parts;
   for (const JsonEnumerator& enumerator : shape.enumerators) {
     parts.emplace_back(enumerator.name);
   }
   std::ranges::sort(parts);
   for (const JsonMember& member : shape.members) {
-    const std::string type = shape_layout(member.shape(), enclosing);
+    const std::string type = shape_layout(member.shape(), context);
     parts.push_back(member.name.empty()
                         ? type
                         : compose_layout(state::escape_member_name(member.name), {type}));
@@ -83,12 +87,12 @@ std::string parts_layout(const JsonShape& shape, const EnclosingShapes& enclosin
   return parts.empty() ? name : compose_layout(name, parts);
 }
 
-std::string shape_layout(const JsonShape& shape, EnclosingShapes enclosing) {
+std::string shape_layout(const JsonShape& shape, LayoutContext context) {
   using Kind = JsonShape::Kind;
-  if (shape.kind == Kind::kObject && std::ranges::count(enclosing, &shape) > 0) {
+  if (shape.kind == Kind::kObject && std::ranges::count(context.enclosing, &shape) > 0) {
     return "any";
   }
-  enclosing.push_back(&shape);
+  context.enclosing.push_back(&shape);
   switch (shape.kind) {
     case Kind::kBool:
       return "bool";
@@ -96,16 +100,16 @@ std::string shape_layout(const JsonShape& shape, EnclosingShapes enclosing) {
       return "string";
     case Kind::kInteger:
     case Kind::kTime:
-      return integer_layout(shape);
+      return shape.is_character && context.names_characters ? "char" : integer_layout(shape);
     case Kind::kFloat:
       return shape.size == sizeof(float) ? "float" : "double";
     case Kind::kOptional:
     case Kind::kSequence:
       return compose_layout(shape.kind == Kind::kOptional ? "optional" : "array",
-                            {shape_layout(shape.element(), enclosing)});
+                            {shape_layout(shape.element(), context)});
     case Kind::kMap:
       return compose_layout(
-          "map", {shape_layout(shape.key(), enclosing), shape_layout(shape.element(), enclosing)});
+          "map", {shape_layout(shape.key(), context), shape_layout(shape.element(), context)});
     case Kind::kDecimal:
       return fmt::format("decimal<{}>", shape.scale);
     case Kind::kEpoch:
@@ -116,14 +120,56 @@ std::string shape_layout(const JsonShape& shape, EnclosingShapes enclosing) {
       MemberOrders::instance().add(shape.members);
       [[fallthrough]];
     default:
-      return parts_layout(shape, enclosing);
+      return parts_layout(shape, context);
   }
 }
+
+std::string layout_with_characters(const JsonShape& shape) {
+  return compose_layout("json", {shape_layout(shape, {.names_characters = true})});
+}
+
+// The results of json_reading_layout() for the types that have a char.
+//
+// Threading: shared by all threads.
+// Bounds:    one entry for each such type of the program.
+class ReadingLayouts {
+ public:
+  static ReadingLayouts& instance() {
+    static auto* const layouts = new ReadingLayouts();  // threads can outlive static objects
+    return *layouts;
+  }
+
+  void add(const std::string& layout, std::string reading) {
+    const MutexLock lock(mutex_);
+    readings_[layout] = std::move(reading);
+  }
+  std::string find(const std::string& layout) {
+    const MutexLock lock(mutex_);
+    const auto found = readings_.find(layout.substr(0, layout.rfind('>') + 1));  // without versions
+    return found == readings_.end() ? layout : found->second;
+  }
+
+ private:
+  Mutex mutex_;
+  std::map<std::string, std::string> readings_ WEIR_GUARDED_BY(mutex_);
+};
 
 }  // namespace
 
 std::string json_layout(const JsonShape& shape) {
-  return compose_layout("json", {shape_layout(shape, {})});
+  std::string layout = compose_layout("json", {shape_layout(shape, {})});
+  if (layout.find("int8") != std::string::npos) {
+    if (std::string reading = layout_with_characters(shape); reading != layout) {
+      ReadingLayouts::instance().add(layout, std::move(reading));
+    }
+  }
+  return layout;
+}
+
+std::string json_reading_layout(const std::string& layout, const JsonShape* shape) {
+  return shape != nullptr && layout.starts_with(json_layout(*shape))
+             ? layout_with_characters(*shape)
+             : ReadingLayouts::instance().find(layout);
 }
 
 }  // namespace weir::internal

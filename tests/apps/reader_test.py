@@ -192,8 +192,16 @@ class Values(ReaderCase):
             self.assertEqual(self.members("cells", "side", text), [ord("B"), ord("S")])
             self.members("cells", "side", text.replace("B", "Buy"), code=1)
             self.members("cells", "level", text.replace("side", "level"), code=1)
-        self.members("cells", "side", "side,x\nB,\n1,\n")
-        self.assert_said("both digits and other characters")
+
+    def test_a_digit_is_text_for_a_char_and_a_number_for_an_integer(self) -> None:
+        for text in ("side,level\n1,1\n2,2\n", '{"side":"1","level":"1"}\n{"side":"2","level":2}'):
+            self.assertEqual(self.members("cells", "side", text), [ord("1"), ord("2")])
+            self.assertNotIn("code of a character", self.stderr)
+            self.assertEqual(self.members("cells", "level", text), [1, 2])
+        self.assertEqual(self.members("cells", "side", '{"side":1}'), [1])
+        for text in ("side,x\n1,\n10,\n", '{"side":"1"}\n{"side":"10"}'):
+            self.assertEqual(self.members("cells", "side", text), [ord("1"), 10])
+            self.assert_said("code of a character")
 
     def test_decimals_are_rounded_on_request(self) -> None:
         for text in ("rate,x\n0.031035000000000004,\n", '{"rate":0.031035000000000004}'):

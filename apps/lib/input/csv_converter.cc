@@ -181,9 +181,7 @@ CsvConverter::Member CsvConverter::member_for(std::size_t index, std::string_vie
                                                               ? std::nullopt
                                                               : std::optional(unit->second));
   member.scale = checked_scale(*field, layout, options_.format);
-  if (layout.byte_members.contains(field->name)) {
-    member.characters.emplace();
-  }
+  member.is_char = layout.char_members.contains(field->name);
   if (field->is_nullable) {
     member.takes_null_word = layout.is_struct && field->type != SchemaField::Type::kString;
     const bool needs_null = layout.format == SchemaFormat::kAvro ||
@@ -385,8 +383,8 @@ bool CsvConverter::has_quoted_rows(const CsvRecordView& record) const {
 }
 
 Result<CellValue> CsvConverter::convert_value(Member& member, const std::string& cell) const {
-  if (member.characters && cell.size() == 1 && !is_digit(cell.front())) {
-    return CellValue{json_string(cell)};  // which the serde accepts only for a char
+  if (std::optional<CellValue> character = member.is_char ? character_value(cell) : std::nullopt) {
+    return *std::move(character);
   }
   WEIR_TRY_ASSIGN(CellValue value, member.column.convert(cell));
   if (member.scale && may_exceed_scale(value.json, *member.scale)) {
@@ -439,10 +437,7 @@ Status CsvConverter::to_json(const CsvRecordView& record, std::vector<Member>& m
   json.append('{');
   for (Member& member : members) {
     const std::string_view cell = cell_at(record, member.index);
-    if (member.characters && is_open_ && !is_null(cell)) {
-      member.characters->see(cell, member.label, record.line, *notices_);
-    }
-    const bool is_special = is_null(cell) || !record.texts.empty() ||
+    const bool is_special = is_null(cell) || !record.texts.empty() || member.is_char ||
                             (member.scale && may_exceed_scale(cell, *member.scale));
     const CellText usual = is_special ? CellText() : member.column.convert_usual(cell);
     if (usual.text.empty() || (usual.notes & ~member.notes) != 0) {
@@ -528,7 +523,6 @@ void CsvConverter::exchange(ReaderMemory& memory) {
   for (std::vector<Member>* members : {&value_members_, &field_members_}) {
     for (Member& member : *members) {
       memory.swap(member.notes);
-      memory.swap(member.characters);
       member.column.exchange(memory);
     }
   }

@@ -59,9 +59,9 @@ class CsvConverter {
     Empty empty = Empty::kNull;
     std::string label = {};  // for messages
     bool takes_null_word = false;
-    unsigned notes = 0;                             // those that `notices_` has had
-    std::optional<int> scale = {};                  // of a decimal
-    std::optional<CharacterWatch> characters = {};  // if it may be a char
+    unsigned notes = 0;             // those that `notices_` has had
+    std::optional<int> scale = {};  // of a decimal
+    bool is_char = false;
   };
 
   Member member_for(std::size_t index, std::string_view name, const SchemaLayout& layout) const;

@@ -12,7 +12,7 @@ namespace weir::cli {
 
 // What the records of a file become.
 struct RecordType {
-  std::string layout;
+  std::string layout;      // see json_reading_layout()
   std::string key_member;  // of --key; CSV keeps this column even if the type lacks it
   std::string key_layout;
 };

@@ -37,8 +37,8 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
   const state::TypeLayout& plain = part.field.is_nullable ? type.arguments.front() : type;
   if (part.field.type == SchemaField::Type::kTimestamp) {
     part.times.emplace(TimeColumn::Kind::kInstant, time_unit_of(type), times);
-  } else if (is_byte_type(type)) {
-    part.characters.emplace();
+  } else if (is_char_type(type)) {
+    part.is_char = true;
   } else if (plain.name == "object") {
     for (const state::TypeLayout& member : plain.arguments) {
       if (!member.arguments.empty()) {  // unless it is nested too deeply
@@ -63,7 +63,6 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
 
 void JsonMembers::exchange(Part& part, ReaderMemory& memory) {
   memory.swap(part.notes);
-  memory.swap(part.characters);
   if (part.times) {
     memory.swap(part.times->memory());
   }
@@ -132,8 +131,14 @@ void JsonMembers::rewrite_decimal(const Part& part, const ExportValue& value,
       may_exceed_scale(value.text, part.field.scale)) {
     rewrite_decimal(part, value, change);
   }
-  if (part.characters && is_text) {
-    part.characters->see(value.text, part.label, line_, notices_);
+  if (part.is_char && is_text) {
+    if (const std::optional<CellValue> code = character_value(value.text);
+        code && code->notes != 0) {
+      notices_.note(line_, part.label, value.text, *code);
+      part.notes |= code->notes;
+      change = keep_scalar(value.text);
+    }
+    return {};
   }
   const bool wants_number =
       part.field.type == SchemaField::Type::kInt64 || part.field.type == SchemaField::Type::kDouble;

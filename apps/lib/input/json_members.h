@@ -55,7 +55,7 @@ class JsonMembers {
     std::optional<TimeColumn> times = {};
     std::vector<Part> parts = {};  // the members, or what the elements of a container repeat
     unsigned notes = 0;            // those that `notices_` has had
-    std::optional<CharacterWatch> characters = {};  // if it may be a char
+    bool is_char = false;
     // The current object or array, and what is kept as long as its members have the same names.
     ObjectSplitter splitter = {};
     std::vector<Match> matches = {};

@@ -3,6 +3,8 @@
 #include "apps/lib/input/ascii.h"
 #include "apps/lib/input/json/json_splitter.h"
 
+#include <weir/runtime/json_text.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -75,18 +77,14 @@ Result<std::string> fit_to_scale(std::string_view text, int scale, std::string_v
   return (text.starts_with('-') && first != std::string::npos ? "-" : "") + kept;
 }
 
-void CharacterWatch::see(std::string_view text, const std::string& label, std::uint64_t line,
-                         Notices& notices) {
-  if (text.size() != 1 || (has_digit_ && has_other_)) {
-    return;
+std::optional<CellValue> character_value(std::string_view text) {
+  if (text.size() == 1) {
+    return CellValue{json_string(text)};
   }
-  (is_digit(text.front()) ? has_digit_ : has_other_) = true;
-  if (has_digit_ && has_other_) {
-    notices.warn("characters", line,
-                 label +
-                     " has both digits and other characters, and a char reads 1 as the number 1; "
-                     "for the character '1', declare the member as a std::string");
+  if (!text.empty() && exporting::json_number_size(text) == text.size()) {
+    return CellValue{std::string(text), CellValue::kCharacterCode};
   }
+  return std::nullopt;
 }
 
 }  // namespace weir::cli

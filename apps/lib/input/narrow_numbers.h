@@ -4,11 +4,11 @@
 
 #include <weir/runtime/result.h>
 
-#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
-// The rules for decimals and members of one byte, which CSV and JSON share.
+// The rules for decimals and characters, which CSV and JSON share.
 
 namespace weir::cli {
 
@@ -18,16 +18,8 @@ bool may_exceed_scale(std::string_view text, int scale);
 // is unchanged. Errors: kInvalidRecord if the value would change and `mode` is empty.
 Result<std::string> fit_to_scale(std::string_view text, int scale, std::string_view mode);
 
-// A type layout does not tell a char from an int8_t, so a digit is a number for both. This warns once
-// if a member also gets other characters.
-class CharacterWatch {
- public:
-  void see(std::string_view text, const std::string& label, std::uint64_t line, Notices& notices);
-  bool operator==(const CharacterWatch&) const = default;
-
- private:
-  bool has_digit_ = false;
-  bool has_other_ = false;
-};
+// The JSON for the text of a char: a character, even a digit, or else its code, as Weir prints it.
+// Returns nullopt for any other text.
+std::optional<CellValue> character_value(std::string_view text);
 
 }  // namespace weir::cli

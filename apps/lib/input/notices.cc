@@ -9,7 +9,7 @@
 namespace weir::cli {
 namespace {
 
-constexpr std::array<std::pair<unsigned, std::string_view>, 6> kNoteTexts{{
+constexpr std::array<std::pair<unsigned, std::string_view>, 7> kNoteTexts{{
     {CellValue::kTextAmongNumbers, "; if it stands for no value, set --null-marker to it"},
     {CellValue::kAssumedPoint, "; if the point groups digits, set --decimal-mark comma"},
     {CellValue::kShortYear,
@@ -20,6 +20,9 @@ constexpr std::array<std::pair<unsigned, std::string_view>, 6> kNoteTexts{{
     {CellValue::kSkippedTime, "; the clocks skip this time, so check --time-zone"},
     {CellValue::kOtherUnit,
      "; in the unit of its member it is no plausible time, so set --time-unit or --date-format"},
+    {CellValue::kCharacterCode,
+     "; a char takes this number as the code of a character, but a single digit as text, so "
+     "declare numbers as std::int8_t"},
 }};
 
 }  // namespace

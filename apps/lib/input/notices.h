@@ -24,6 +24,7 @@ struct CellValue {
     kRepeatedTime = 1U << 5U,
     kSkippedTime = 1U << 6U,
     kOtherUnit = 1U << 7U,
+    kCharacterCode = 1U << 8U,
   };
 
   std::string json;

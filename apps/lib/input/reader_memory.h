@@ -1,10 +1,8 @@
 #pragma once
 
-#include "apps/lib/input/narrow_numbers.h"
 #include "apps/lib/input/time_column.h"
 
 #include <cstddef>
-#include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -32,8 +30,7 @@ class ReaderMemory {
   bool operator==(const ReaderMemory&) const = default;
 
  private:
-  std::vector<std::variant<bool, unsigned, std::optional<CharacterWatch>, TimeColumn::Memory>>
-      parts_;
+  std::vector<std::variant<bool, unsigned, TimeColumn::Memory>> parts_;
   std::size_t next_ = 0;
 };
 

@@ -14,7 +14,7 @@ SchemaField::Type field_type(const state::TypeLayout& type) {
   if (name == "string" || name == "enum") {
     return SchemaField::Type::kString;
   }
-  if (name.starts_with("int") || name.starts_with("uint") || name == "duration") {
+  if (name.starts_with("int") || name.starts_with("uint") || name == "duration" || name == "char") {
     return SchemaField::Type::kInt64;
   }
   if (name == "float" || name == "double") {
@@ -40,9 +40,8 @@ SchemaField field_of_type(const state::TypeLayout& type) {
   return field;
 }
 
-bool is_byte_type(const state::TypeLayout& type) {
-  const std::string_view name = without_optional(&type)->name;
-  return name == "int8" || name == "uint8";
+bool is_char_type(const state::TypeLayout& type) {
+  return without_optional(&type)->name == "char";
 }
 
 TimeUnit time_unit_of(const state::TypeLayout& type) {
@@ -57,8 +56,8 @@ SchemaLayout struct_layout(const state::TypeLayout& type) {
   for (const state::TypeLayout& member : type.arguments) {
     SchemaField& field = layout.fields.emplace_back(field_of_type(member.arguments.front()));
     field.name = member.member_name();
-    if (is_byte_type(member.arguments.front())) {
-      layout.byte_members.insert(field.name);
+    if (is_char_type(member.arguments.front())) {
+      layout.char_members.insert(field.name);
     }
     if (field.type == SchemaField::Type::kTimestamp) {
       layout.time_units[field.name] = time_unit_of(member.arguments.front());

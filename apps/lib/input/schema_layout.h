@@ -21,12 +21,12 @@ struct SchemaLayout {
   // Each field needs a column unless it is nullable, and no validator follows the reader.
   bool is_struct = false;
   std::map<std::string, TimeUnit> time_units = {};  // of a struct, by field
-  std::set<std::string> byte_members = {};          // of a struct: those that may be a char
+  std::set<std::string> char_members = {};          // of a struct
 };
 
 // Of a type in the layout of JsonSerde, such as "optional<int64>". It has no name.
 SchemaField field_of_type(const state::TypeLayout& type);
-bool is_byte_type(const state::TypeLayout& type);
+bool is_char_type(const state::TypeLayout& type);
 // Requires: `type` is a timestamp or an epoch, or an optional one.
 TimeUnit time_unit_of(const state::TypeLayout& type);
 // Requires: `type` is an object.

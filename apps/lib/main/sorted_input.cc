@@ -8,6 +8,8 @@
 #include "apps/lib/main/row_fields.h"
 #include "apps/lib/main/spool_merge.h"
 
+#include <weir/state/json_shape.h>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -67,7 +69,9 @@ Status SortedInput::read(const std::vector<InputSource>& sources) {
 
 Status SortedInput::read_source(const InputSource& source) {
   const auto& [name, topic] = *topics_.inputs.find(source.file.topic);
-  const cli::RecordType type{topic.value_layout, source.key_member, topic.key_layout};
+  const cli::RecordType type{
+      internal::json_reading_layout(topic.value_layout, topic.row_type.shape), source.key_member,
+      topic.key_layout};
   const Target target{name, totals_[name], topic.has_payload_time, source.file.keeps_order};
   topics_at_[records_.front().end()] = &name;
   RowDecoder decoder({source, topic, serdes_, partitioning_, threads_});

@@ -132,5 +132,8 @@ Status read_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
 void write_shaped_json(const JsonShape& shape, const void* value, std::string& out);
 // For example "json<object<item<string>,note<optional<string>>>>" (docs/internals/formats/serde.md).
 std::string json_layout(const JsonShape& shape);
+// A recorded layout calls a char an integer. This one, for readers of text, calls it "char". Without
+// the type's shape, it takes that of a type for which this process has made the layout.
+std::string json_reading_layout(const std::string& layout, const JsonShape* shape);
 
 }  // namespace weir::internal
