@@ -24,7 +24,7 @@ set(weir_hot_sources
   "^operators/app/(input_scheduler|misplaced_keys|task_inputs|worker)"
   "^operators/session/(session_(effects|rows|store|turns|types|worker)|family_source|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
-  "^apps/cli/(backfill|readable_json|sorted_rows)" "^apps/lib/input/(json/|[a-z_]+\\.cc)"
+  "^apps/cli/(backfill|readable_json|sorted_rows|write_order)" "^apps/lib/input/(json/|[a-z_]+\\.cc)"
   "^apps/lib/main/(csv_results|result_|record_|row_decoder|run_files|sorted_input|spool)"
   "^apps/lib/main/(history_log|ordered_run|output_comparison|plain_records|time_cut|transient_)"
   "^apps/examples/(count_words|price_bars|rises|temperatures)"

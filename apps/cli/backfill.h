@@ -32,6 +32,11 @@ class Backfill {
 
   // `read_bytes`: how much of the input precedes the record. Errors: the producer's.
   Status send(log::ProducerRecord record, std::uint64_t read_bytes);
+  // Whether the producer chooses among several partitions for this record.
+  bool spreads(const log::ProducerRecord& record) const {
+    return partitions_ > 1 && !record.partition &&
+           (!options_.chooses_partitions || !record.key.is_null());
+  }
 
  private:
   Backfill(log::Producer& producer, Notices& notices, Options options)

@@ -2,6 +2,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/cli/write_order.h"
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/line_input.h"
 #include "apps/lib/report/json_values.h"
@@ -10,6 +11,7 @@
 #include "apps/weir/written_offsets.h"
 
 #include <weir/log/producer.h>
+#include <weir/operators/task_time.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <fmt/format.h>
@@ -18,6 +20,7 @@
 #include <filesystem>
 #include <optional>
 #include <unistd.h>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -73,6 +76,9 @@ class ProduceRun {
     WEIR_TRY(open(paths.front()));
     WEIR_TRY(parser_.open_schemas(log.backend()));
     Backfill::Options how{options_.topic, total_bytes(paths), chooses_partitions_};
+    admin_ = &log.admin();
+    producer_ = &producer;
+    is_pipe_ = how.input_bytes == 0;
     if (log.embedded() == nullptr) {
       how.done = [this](const Result<log::RecordMetadata>& sent) {
         totals_.failed += sent.ok() ? 0U : 1U;
@@ -99,7 +105,11 @@ class ProduceRun {
       }
       earlier_bytes_ += input_->position();
     }
-    return producer.flush();
+    WEIR_TRY(producer.flush());
+    if (order_.has_value()) {
+      order_->finish();
+    }
+    return {};
   }
 
   const Totals& totals() const { return totals_; }
@@ -171,9 +181,38 @@ class ProduceRun {
     return send_record(backfill, line, parser_.parse(line.text, line.number));
   }
 
+  // A few lines from a pipe, without times, are live events and have no order to keep.
+  Status keep_order(const Backfill& backfill, const log::ProducerRecord& record,
+                    std::uint64_t line) {
+    constexpr std::uint64_t kLiveRecordsMax = 1000;
+    const bool has_time =
+        record.timestamp != kNoTimestamp && (options_.timestamp_field || !options_.timestamp);
+    if (has_time && !record.partition) {
+      check_time(record.timestamp, line);
+    }
+    if (!order_.has_value() && backfill.spreads(record) &&
+        (has_time || !is_pipe_ || totals_.records >= kLiveRecordsMax)) {
+      order_.emplace([this] { return find_running_reader(*admin_, options_.topic); },
+                     has_time ? WriteOrder::Times::kKnown : WriteOrder::Times::kUnknown, notices_);
+    }
+    return order_.has_value() ? order_->await_turn(*producer_, {record.timestamp}) : Status();
+  }
+
+  void check_time(Timestamp time, std::uint64_t line) {
+    if (time < std::exchange(last_time_, time) && !std::exchange(has_warned_of_times_, true)) {
+      notices_.warn(fmt::format(
+          "{}: the time goes back to {}, so an application can drop such records as late; sort the "
+          "input, or write it with the program's --load, which sorts it",
+          notices_.place(line), event_time_text(time)));
+    }
+  }
+
   // Mistakes of the line are said, the others end the run.
   Status send_record(Backfill& backfill, const LineReader::Line& line,
                      const Result<log::ProducerRecord>& record) {
+    if (record.ok()) {
+      WEIR_TRY(keep_order(backfill, *record, line.number));
+    }
     const Status sent =
         record.ok() ? backfill.send(*record, earlier_bytes_ + input_->position()) : record.status();
     if (!sent.ok()) {
@@ -204,6 +243,12 @@ class ProduceRun {
   std::unique_ptr<InputFile> input_;
   bool is_stopped_ WEIR_GUARDED_BY(mutex_) = false;
   std::uint64_t earlier_bytes_ = 0;  // of the files before input_
+  Admin* admin_ = nullptr;
+  log::Producer* producer_ = nullptr;
+  bool is_pipe_ = false;
+  std::optional<WriteOrder> order_;  // once the records are spread over partitions
+  Timestamp last_time_ = kNoTimestamp;
+  bool has_warned_of_times_ = false;
   Totals totals_;
   WrittenOffsets written_;
   std::vector<Offset> first_ends_;  // of an embedded log, which needs no callback for each record

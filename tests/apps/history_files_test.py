@@ -492,6 +492,35 @@ class AsAService(JobCase):
     def test_load_keeps_it_too(self):
         self.backfill(lambda path: self.run_program("hourly", "--load", path))
 
+    def test_produce_keeps_the_time_order_of_keys_beside_a_running_application(self):
+        path = self.file("in.csv", HEADER + "".join(f"s{i % 7},1,{iso(EIGHT + 3600 * i)}\n" for i in range(2, 42)))
+        fields = ("--key-field", "shop", "--timestamp-field", "at")
+        for topic in ("in", "other", "out"):
+            self.weir("topic", "create", topic, "--partitions", "4", "--config", "retention.ms=-1")
+        self.weir("produce", "in", self.file("first.csv", sales((1, "08:00:00"), (1, "09:30:00"))), *fields)
+        self.assertNotIn("is running", self.stderr)
+        with subprocess.Popen(self.command("hourly"), stderr=subprocess.DEVNULL) as service:
+            try:
+                wait_until(self.stored)
+                self.weir("produce", "in", path, *fields)
+                self.assert_said("application job is running, so each record must be stored")
+                self.weir("produce", "other", path, *fields)
+                self.assertNotIn("is running", self.stderr)
+                last = self.file("last.csv", f"{HEADER}a,1,{iso(EIGHT + 3600 * 42)}\n")
+                self.weir("produce", "in", last, "--key-field", "shop")
+                self.assert_said("application job is running", "pass --timestamp-field")
+            finally:
+                service.terminate()
+        self.run_program("hourly", "--finish")
+        self.assertEqual(sum(int(value.split()[1]) for _, value in set(self.stored())), 43)
+
+    def test_produce_warns_once_of_decreasing_times(self):
+        self.weir("topic", "create", "in", "--config", "retention.ms=-1")
+        path = self.file("in.csv", sales((1, "10:00:00"), (1, "10:00:00"), (1, "08:00:00"), (1, "07:00:00")))
+        self.weir("produce", "in", path, "--timestamp-field", "at")
+        self.assert_said("line 4: the time goes back to 2026-03-02T08:00:00")
+        self.assertEqual(self.stderr.count("goes back"), 1)
+
     def test_produce_warns_of_retention_and_of_csv_as_text(self):
         path = self.file("in.csv", HEADER + "a,1,2020-03-02T08:00:00Z\n" * 2)
         self.weir("topic", "create", "in")

@@ -27,10 +27,11 @@ void warn_of_future(const SortedInput& input, const AppOptions& options, cli::No
   }
 }
 
-// A loader need not have the permission to describe the application's group.
-bool is_running(Admin& admin, const std::string& application) {
+// The group does not exist before the application's first start.
+Result<std::optional<std::string>> name_if_running(Admin& admin, const std::string& application) {
   const Result<GroupDescription> group = admin.describe_group(application);
-  return group.ok() && !group->members.empty();
+  const bool is_running = group.ok() && !group->members.empty();
+  return is_running ? std::optional<std::string>(application) : std::optional<std::string>();
 }
 
 }  // namespace
@@ -114,13 +115,11 @@ Status FileLoad::open(Admin& admin) {
       numbered_topics_.insert(topic);
     }
   }
-  writes_in_order_ =
-      partitions > 1 && (files_.speed > 0 || is_running(admin, options_.application_id));
-  if (writes_in_order_ && files_.speed == 0) {
-    notices_.warn(fmt::format(
-        "application {} is running, so each record must be stored before a later one is sent; for "
-        "a faster load, stop the application",
-        options_.application_id));
+  if (partitions > 1 && files_.speed > 0) {
+    order_.emplace();
+  } else if (partitions > 1) {
+    order_.emplace([this] { return name_if_running(*admin_, options_.application_id); },
+                   cli::WriteOrder::Times::kKnown, notices_);
   }
   return {};
 }
@@ -138,6 +137,9 @@ Status FileLoad::run(log::Producer& producer, const std::string& /*topic*/) {
     return send(producer, targets.at(record.topic), record);
   });
   WEIR_TRY(producer.flush());
+  if (order_.has_value()) {
+    order_->finish();
+  }
   if (!sent.ok()) {
     return std::move(sent).error().with_context(fmt::format(
         "only the first {} in time order were written, which another --load would repeat",
@@ -184,8 +186,8 @@ Status FileLoad::send(log::Producer& producer, Target& target, const SortedInput
   time_ = std::max(time_ + (target.sent_bytes == 0 ? 1 : 0), system_clock().now());
   const internal::ExactTime time =
       record.event_time.timestamp >= 0 ? record.event_time : internal::ExactTime{time_};
-  if (writes_in_order_ && std::exchange(sent_time_, time) != time) {
-    WEIR_TRY(producer.flush());
+  if (order_.has_value()) {
+    WEIR_TRY(order_->await_turn(producer, time));
   }
   Headers headers;
   target.ties = std::exchange(target.time, time) == time ? target.ties : 0;

@@ -3,6 +3,7 @@
 #include "apps/cli/backfill.h"
 #include "apps/cli/bell.h"
 #include "apps/cli/log_handle.h"
+#include "apps/cli/write_order.h"
 #include "apps/lib/main/file_options.h"
 
 #include <weir/runtime/memory_budget.h>
@@ -59,10 +60,7 @@ class FileLoad final : public cli::Feeder {
   std::optional<std::pair<Timestamp, MonotonicTime>>
       first_;  // the first event time, and when it was sent
   Timestamp time_ = 0;
-  // An application that runs meanwhile waits only for stored records, and the producer's batches
-  // reach their partitions in any order.
-  bool writes_in_order_ = false;
-  internal::ExactTime sent_time_;  // of the records that may not be stored yet
+  std::optional<cli::WriteOrder> order_;  // if the records go to several partitions
   bool has_ordered_topics_;
   std::set<std::string> numbered_topics_;  // whose rows of equal times get numbers
   std::uint64_t written_ = 0;
