@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -18,16 +19,17 @@ constexpr std::int64_t kSampledOffsets = 100;
 constexpr std::size_t kSampledPartitionsMax = 8;
 // Inputs that were written one after the other are this close.
 constexpr std::int64_t kUsualGapMs = 3'600'000;
+// Most records of two inputs are far apart if they are this far, and ten times their own spread.
+constexpr std::int64_t kDistantMs = 24 * kUsualGapMs;
 
-struct InputTimes {
-  Timestamp first = INT64_MAX;
-  Timestamp last = kNoTimestamp;  // none if there is nothing to compare
+using InputTimes = std::vector<Timestamp>;  // none if there is nothing to compare
 
-  void add(const InputTimes& other) {
-    first = std::min(first, other.first);
-    last = std::max(last, other.last);
-  }
-};
+// Of sorted times, without the earliest and the latest quarter. If a long topic is sampled at both
+// ends, these are the medians of the ends.
+std::pair<Timestamp, Timestamp> middle_half(const InputTimes& times) {
+  const std::size_t omitted = (times.size() + 1) / 4;
+  return {times[omitted], times[times.size() - 1 - omitted]};
+}
 
 class OverlapCheck {
  public:
@@ -48,14 +50,28 @@ class OverlapCheck {
         }
         WEIR_TRY_ASSIGN(const InputTimes before, times_of(sides[early]));
         WEIR_TRY_ASSIGN(const InputTimes after, times_of(sides[late]));
-        if (before.last >= 0 && after.last >= 0 &&
-            after.first - before.last > gap_max_ms(node, late)) {
+        if (before.empty() || after.empty()) {
+          continue;
+        }
+        const auto [begins, ends] = middle_half(before);
+        const auto [next_begins, next_ends] = middle_half(after);
+        const std::int64_t gap = next_begins - ends;
+        if (after.front() - before.back() > gap_max_ms(node, late)) {
           warnings.push_back(fmt::format(
               "the times of the inputs of '{}' do not overlap: {} ends at {}, and {} begins at {}; "
               "if one is reference data, read it with from(topic, weir::kLoadFirst), and otherwise "
               "take the times of both from the payload",
-              node.name, topics_of(sides[early]), event_time_text(before.last),
-              topics_of(sides[late]), event_time_text(after.first)));
+              node.name, topics_of(sides[early]), event_time_text(before.back()),
+              topics_of(sides[late]), event_time_text(after.front())));
+        } else if (gap > std::max(gap_max_ms(node, late), kDistantMs) &&
+                   gap / 10 > std::max(ends - begins, next_ends - next_begins)) {
+          warnings.push_back(fmt::format(
+              "the times of the inputs of '{}' are far apart, except in a few records: the median "
+              "of "
+              "{} is {}, and that of {} is {}; check their time units, or read reference data with "
+              "from(topic, weir::kLoadFirst)",
+              node.name, topics_of(sides[early]), event_time_text(before[before.size() / 2]),
+              topics_of(sides[late]), event_time_text(after[after.size() / 2])));
         }
       }
     }
@@ -98,6 +114,7 @@ class OverlapCheck {
     return fmt::format("topic {}", fmt::join(names, " and "));
   }
 
+  // In ascending order.
   Result<InputTimes> times_of(const std::vector<NodeId>& sources) {
     InputTimes all;
     for (const NodeId id : sources) {
@@ -105,9 +122,11 @@ class OverlapCheck {
         if (!times_.contains(topic)) {
           WEIR_TRY_ASSIGN(times_[topic], sample_topic(plan_.nodes[id], topic));
         }
-        all.add(times_[topic]);
+        const InputTimes& times = times_[topic];
+        all.insert(all.end(), times.begin(), times.end());
       }
     }
+    std::ranges::sort(all);
     return all;
   }
 
@@ -148,7 +167,7 @@ class OverlapCheck {
         time = record.value.is_null() ? ExactTime() : probe(record, {partition}, &serdes_);
       }
       if (time.ok() && time->timestamp >= 0) {
-        times.add({time->timestamp, time->timestamp});
+        times.push_back(time->timestamp);
       }
       return record.offset.value() + 1 < from.value() + kSampledOffsets;
     };

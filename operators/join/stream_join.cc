@@ -4,6 +4,8 @@
 #include "operators/task/release_pauses.h"
 
 #include <weir/operators/internal/processor_host.h>
+#include <weir/operators/task_time.h>
+#include <weir/runtime/logger.h>
 #include <weir/state/timed_store.h>
 
 #include <algorithm>
@@ -225,7 +227,27 @@ class TwoStreamJoin final : public WindowedJoin {
       const UnmatchedKey key{partner, other_side(record.side), record.key.bytes};
       return unmatched_.has_value() ? unmatched_->remove(key, timestamp) : Status();
     }));
+    if (awaits_match_) [[unlikely]] {
+      awaits_match_ = !is_matched && !warn_of_misses(record.side, timestamp);
+    }
     return is_outer && !is_matched ? keep_or_emit(record, flow) : Status();
+  }
+
+  // Counts a record without a partner, and returns whether it has warned.
+  bool warn_of_misses(JoinSide side, Timestamp timestamp) {
+    constexpr std::uint64_t kMissesMax = 1000;
+    ++misses_[side];
+    last_misses_[side] = timestamp;
+    if (std::min(misses_[0], misses_[1]) < kMissesMax) {
+      return false;
+    }
+    WEIR_WARN(
+        "a join has found no pair among {} records of each input; unless pairs are that rare, "
+        "check "
+        "the keys, time units and time zones of both join={} left_time={} right_time={}",
+        kMissesMax, site_.name, event_time_text(last_misses_[kLeftSide]),
+        event_time_text(last_misses_[kRightSide]));
+    return true;
   }
 
   Status keep_or_emit(const Arrival& record, const Flow& flow) {
@@ -278,6 +300,9 @@ class TwoStreamJoin final : public WindowedJoin {
   Timestamp* committed_trigger_ = nullptr;  // with unmatched_
   Release* release_ = nullptr;              // with unmatched_
   Timestamp next_release_ = 0;              // wall-clock time
+  bool awaits_match_ = true;                // until the task's first pair, or the warning
+  std::array<std::uint64_t, 2> misses_ = {};
+  std::array<Timestamp, 2> last_misses_ = {};
 };
 
 // Each record is joined first as the left and then as the right side, with one store for both.

@@ -1,6 +1,8 @@
 #include "tests/operators/keyed/pipeline_world.h"
 #include "tests/support/succeeds.h"
 
+#include <weir/operators/testing/topology_test_driver.h>
+
 #include <gmock/gmock.h>
 
 #include <chrono>
@@ -114,6 +116,41 @@ TEST(DisjointInputs, AreReportedByEveryOperatorWithSeveralInputs) {
                 overlaps ? 0U : 1U)
           << world.log.text();
     }
+  }
+}
+
+TEST(DisjointInputs, AreReportedDespiteAFewRecordsThatOverlap) {
+  for (const bool has_seconds : {false, true}) {
+    PipelineWorld world;
+    world.send({"test", {"test", 1, 0}});
+    for (Number i = 0; i < 50; ++i) {
+      const Text key = std::to_string(i);
+      const Timestamp time = kStart + (1000 * i);
+      world.send({key, {key, 1, time}});
+      world.send({key, {key, 2, has_seconds ? time / 1000 : time}, "others"});
+    }
+    StreamBuilder builder;
+    const Events payments = builder.from(kOtherEvents, &Event::at);
+    joined_in_windows(payments, builder.from(kEvents, &Event::at)).to(kTextOutput);
+    ASSERT_TRUE(succeeds(world.run(std::move(builder).build())));
+    EXPECT_EQ(world.output().size(), has_seconds ? 0U : 50U);
+    EXPECT_EQ(world.times_logged("the median of topic others is 1970-01-21"), has_seconds ? 1U : 0U)
+        << world.log.text();
+  }
+}
+
+TEST(DisjointInputs, AreReportedByAJoinThatNeverMatches) {
+  for (const Timestamp shift : {Timestamp{0}, 2 * kHour}) {
+    const testing::CapturedLog log;
+    testing::TopologyTestDriver driver(combined(joined_in_windows, false));
+    ASSERT_TRUE(
+        succeeds(driver.advance_wall_clock(std::chrono::milliseconds(kStart + (3 * kHour)))));
+    for (Number i = 0; i < 1010; ++i) {
+      const Text key = std::to_string(i);
+      ASSERT_TRUE(succeeds(driver.pipe(kOtherEvents, key, Event{key, 1}, kStart + i)));
+      ASSERT_TRUE(succeeds(driver.pipe(kEvents, key, Event{key, 2, kStart + i + shift}, kStart)));
+    }
+    EXPECT_EQ(log.text().find("a join has found no pair") != Text::npos, shift > 0);
   }
 }
 
