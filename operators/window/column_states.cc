@@ -3,14 +3,17 @@
 #include <weir/operators/internal/column_list.h>
 #include <weir/operators/internal/column_values.h>
 #include <weir/operators/internal/decimal_sum.h>
+#include <weir/runtime/logger.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <bit>
 #include <cmath>
+#include <memory>
 
 namespace weir::internal {
 namespace {
@@ -303,8 +306,15 @@ void throw_column_not_finite(const std::string& column, double value) {
                             column, std::isnan(value) ? std::abs(value) : value));
 }
 
-void throw_extreme_of_nan(const std::string& column) {
-  refuse_column(column + " got nan; to skip such values, make its member a std::optional");
+std::function<void(const std::string& column)> nan_warning() {
+  return [has_warned = std::make_shared<std::atomic<bool>>()](const std::string& column) {
+    if (!has_warned->exchange(true)) {
+      WEIR_WARN(
+          "{} got nan, which is its result for a key without other values; make its member a "
+          "std::optional",
+          column);
+    }
+  };
 }
 
 void throw_column_narrowing(const std::string& column, long double value) {

@@ -111,7 +111,7 @@ TEST(Columns, GiveTheResultsOfWorkedExamples) {
                        .value();
   EXPECT_EQ(ties.first, 2);
   EXPECT_EQ(ties.second, 5);
-  EXPECT_EQ(row_of(RowColumns().min(&Row::first, &itself), {std::nan(""), 3, 2}).value().first, 2);
+  EXPECT_EQ(row_of(RowColumns().min(&Row::real, &itself), {std::nan(""), 3, 2}).value().real, 2);
 }
 
 TEST(Columns, ForgetTheStateOfARowThatExpires) {
@@ -210,10 +210,9 @@ TEST(Columns, AreNotSpoiledByANanOrAnInfinity) {
   const auto sum = RowColumns().sum(&Row::real, &itself);
   EXPECT_THAT(error_of(sum, {3, std::nan(""), 4}), HasSubstr("key 42: column 1 (sum) got nan"));
   EXPECT_THAT(error_of(sum, {-std::numeric_limits<double>::infinity()}), HasSubstr("got -inf"));
-  EXPECT_THAT(error_of(RowColumns().min(&Row::real, &itself), {std::nan("")}),
-              HasSubstr("key 42: column 1 (min) got nan"));
-  EXPECT_THAT(error_of(RowColumns().max(&Row::real, &itself), {3, std::nan("")}),
-              HasSubstr("key 42: column 1 (max) got nan"));
+  const testing::CapturedLog log;
+  EXPECT_EQ(row_of(RowColumns().max(&Row::real, &itself), {std::nan(""), 3}).value().real, 3);
+  EXPECT_THAT(log.text(), HasSubstr("column 1 (max) got nan"));
   EXPECT_ANY_THROW(internal::require_finite(std::chrono::duration<double>(std::nan("")), ""));
   EXPECT_EQ(row_of(RowColumns().max(&Row::first, &itself), {std::nan("")}).value().first,
             std::nullopt);

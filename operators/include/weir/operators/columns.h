@@ -28,7 +28,7 @@ namespace weir {
 /// A `value_of` may return a `std::optional`, and its column skips `std::nullopt`. A column that can
 /// be left without a value needs a `std::optional` member. An overflow, a value that the member
 /// cannot hold, and a NaN or an infinity in a sum or a statistic are errors of the record that name
-/// the key. So is a NaN in a minimum or maximum, unless its member is optional.
+/// the key. A minimum or maximum skips a NaN, with a warning unless its member is optional.
 ///
 /// @code
 /// Columns<Bid, Stats>().count(&Stats::bids).max(&Stats::price, &Bid::price)
@@ -311,13 +311,13 @@ class Columns {
   template <class Member, class F, class IsBetter>
   Columns add_extreme(std::string_view name, Member member, F value_of, IsBetter is_better) const {
     static_assert(require_optional<TypeOf<Member>, F>());
-    // Refusing only a row's first NaN would depend on how the records are grouped for merging.
-    const auto check = []<class T>(T& x, [[maybe_unused]] const std::string& column) {
+    const auto check = [warn = internal::nan_warning()]<class T>(
+                           T& x, [[maybe_unused]] const std::string& column) {
       if (internal::is_nan(internal::present(x))) [[unlikely]] {
         if constexpr (internal::kIsOptional<T>) {
           x.reset();
         } else {
-          internal::throw_extreme_of_nan(column);
+          warn(column);
         }
       }
     };

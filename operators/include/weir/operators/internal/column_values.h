@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cmath>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
@@ -17,8 +18,9 @@ namespace weir::internal {
 
 [[noreturn]] void throw_column_overflow(const std::string& column);
 [[noreturn]] void throw_column_not_finite(const std::string& column, double value);
-[[noreturn]] void throw_extreme_of_nan(const std::string& column);
 [[noreturn]] void throw_column_narrowing(const std::string& column, long double value);
+// For a minimum or maximum that is not optional. The function and its copies warn only once.
+std::function<void(const std::string& column)> nan_warning();
 
 template <class Pointer>
 struct MemberOf {
@@ -172,7 +174,7 @@ void require_finite([[maybe_unused]] const T& value, [[maybe_unused]] const std:
   }
 }
 
-// A NaN compares with nothing, so it is no extreme. A row of 0.6 can still have one.
+// A NaN compares with nothing, so as the first value it would hide all others.
 template <class T>
 bool is_nan([[maybe_unused]] const T& value) {
   if constexpr (std::is_floating_point_v<T>) {
