@@ -24,7 +24,7 @@ bool DecodedRows::add(Entry* entry, Timestamp timestamp, const Flow& flow) {
   ++row.updates;
   entry->open.timestamp = exists ? timestamp : flow.record.timestamp;
   if (maker_.traits.can_grow) {
-    memory_.add(row.aggregate.measure(flow) * HeldMemory::kBytesPerEncodedByte);
+    memory_.add(row.aggregate.measure(flow, held_row(*entry)) * HeldMemory::kBytesPerEncodedByte);
   }
   if (!exists || memory_.is_full()) [[unlikely]] {
     write(row);
@@ -50,6 +50,12 @@ void DecodedRows::store_all() {
   }
   numbers_ = KeyNumbers();
   memory_.clear();
+}
+
+HeldRow DecodedRows::held_row(const Entry& entry) const {
+  const state::StoreSchema& schema = store_.options().schema;
+  const ByteView row = state::KeyValueStore::key(entry);
+  return {site_, store_, schema.is_timed() ? state::parse_row_key(schema.kind, row).key : row};
 }
 
 std::size_t DecodedRows::number_of(const Entry& entry) {
@@ -90,7 +96,7 @@ void DecodedRows::write(Row& row) {
   Flow flow;
   flow.record.timestamp = state::KeyValueStore::timestamp(*row.entry);
   site_.guard(flow, [&] {
-    const EncodedAggregate encoded = row.aggregate->encode();
+    const EncodedAggregate encoded = encode_held(*row.aggregate.get(), held_row(*row.entry));
     warn_of_growth(*row.entry, encoded.value.size(), updates);
     bounds_.make_room();
     if (Status done = store_.put(row.entry, encoded.value, flow.record.timestamp); !done.ok()) {
@@ -114,14 +120,11 @@ void DecodedRows::warn_of_growth(const Entry& entry, std::size_t new_size, std::
   large_appends_ += updates;
   if (large_appends_ >= kAppendsMax) {
     const state::StoreOptions& options = store_.options();
-    const ByteView row = state::KeyValueStore::key(entry);
-    const ByteView key =
-        options.schema.is_timed() ? state::parse_row_key(options.schema.kind, row).key : row;
     WEIR_WARN(
         "a value keeps growing, and each commit rewrites all of it; keep a growing collection in "
         "a ListStore or a MapStore, and compute percentiles with Columns::quantile store={} key={} "
         "bytes={}",
-        options.name, state::key_excerpt(options.key_layout, key), new_size);
+        options.name, state::key_excerpt(options.key_layout, held_row(entry).key), new_size);
   }
 }
 

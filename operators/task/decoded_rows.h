@@ -39,6 +39,7 @@ class DecodedRows {
     std::size_t updates = 0;       // that the entry lacks
   };
 
+  HeldRow held_row(const Entry& entry) const;
   std::size_t number_of(const Entry& entry);
   std::size_t bytes_of(std::size_t encoded_bytes) const;
   bool decode(Entry* entry, std::size_t number);

@@ -2,11 +2,20 @@
 
 #include "operators/plan/plan.h"
 
+#include <weir/state/serde_text.h>
+
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <atomic>
+#include <exception>
+#include <string>
 
 namespace weir::internal {
 namespace {
+
+constexpr std::string_view kHeldAggregateText =
+    "cannot store the aggregate of all records with key";
 
 std::atomic<std::size_t>& held_bytes_of_process() {
   static std::atomic<std::size_t> bytes{0};
@@ -30,14 +39,43 @@ bool may_hold_objects(const NodeSlot& slot, const TaskContext& task,
          is_only_user_of_store(slot);
 }
 
-std::size_t HeldAggregate::measure(const Flow& flow) {
+void rethrow_for_held(std::string_view holder, std::string_view key_layout, ByteView key) {
+  const std::string context =
+      fmt::format("{} {} {}", holder, kHeldAggregateText, state::key_excerpt(key_layout, key));
+  try {
+    throw;
+  } catch (const std::exception& exception) {
+    throw_returned(Error(Errc::kHandlerThrew, exception.what()).with_context(context));
+  } catch (...) {
+    rethrow_in_context(context);
+  }
+}
+
+bool is_of_held_aggregate(const Error& error) {
+  return error.message().find(kHeldAggregateText) != std::string::npos;
+}
+
+// The flow has no record, so that none becomes a dead letter.
+EncodedAggregate encode_held(AggregateObject& object, const HeldRow& row) {
+  try {
+    return object.encode();
+  } catch (...) {
+    const state::StoreOptions& options = row.store.options();
+    row.site.guard(Flow(), [&] {
+      rethrow_for_held(fmt::format("store '{}'", options.name), options.key_layout, row.key);
+    });
+    throw;
+  }
+}
+
+std::size_t HeldAggregate::measure(const Flow& flow, const HeldRow& row) {
   constexpr std::size_t kRecordBytesMin = 16;
   input_bytes_ += kRecordBytesMin + (flow.source == nullptr ? 0 : flow.source->value.size());
   if (input_bytes_ < 2 * measured_at_) {
     return 0;
   }
   measured_at_ = input_bytes_;
-  const EncodedAggregate encoded = object_->encode();
+  const EncodedAggregate encoded = encode_held(*object_, row);
   const std::size_t before = encoded_bytes_;
   encoded_bytes_ = std::max(before, encoded.value.size() + encoded.states.size());
   return encoded_bytes_ - before;

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string_view>
 
 // What the operators share that hold aggregates outside their store until a commit.
 
@@ -15,6 +16,22 @@ namespace weir::internal {
 bool is_only_user_of_store(const NodeSlot& slot);
 // Whether holding the node's aggregates as objects changes no result.
 bool may_hold_objects(const NodeSlot& slot, const TaskContext& task, const AggregateTraits& traits);
+
+// For the exception that is being handled, thrown by the serde of an aggregate that several records
+// have changed. Throws it again with the key. `holder` names the store or the operator.
+[[noreturn]] void rethrow_for_held(std::string_view holder, std::string_view key_layout,
+                                   ByteView key);
+// Whether the error is from there. The record that the task is processing is then not its cause.
+bool is_of_held_aggregate(const Error& error);
+
+// Where an aggregate will be stored.
+struct HeldRow {
+  const NodeSite& site;
+  const state::KeyValueStore& store;
+  ByteView key;  // of its records
+};
+// On an error, it fails the task and throws. Requires: may_hold_objects().
+EncodedAggregate encode_held(AggregateObject& object, const HeldRow& row);
 
 // An object and an estimate of its size.
 class HeldAggregate {
@@ -29,7 +46,7 @@ class HeldAggregate {
   std::size_t encoded_bytes() const { return encoded_bytes_; }
   // Call after adding a record. Returns the increase of encoded_bytes(). The object is encoded
   // whenever its input has doubled, so that the total cost is linear.
-  std::size_t measure(const Flow& flow);
+  std::size_t measure(const Flow& flow, const HeldRow& row);
 
  private:
   std::unique_ptr<AggregateObject> object_;

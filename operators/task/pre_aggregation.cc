@@ -1,4 +1,5 @@
 #include "operators/plan/plan.h"
+#include "operators/task/held_aggregates.h"
 #include "operators/task/stamper.h"
 
 #include <weir/operators/internal/pre_aggregation.h>
@@ -76,7 +77,14 @@ void CombinerCore::flush_buffered(Timestamp stream_time, bool /*early*/) {
     const ByteView key = keys_.key(number);
     const SinkMark mark{.begin = out.size(), .key_end = out.size() + key.size(), .writer = &site_};
     out.append(key);
-    if (!site_.guard(flow, [&] { write_partial(number, out); }, ErrorStage::kProduction)) {
+    const auto write = [&] {
+      try {
+        write_partial(number, out);
+      } catch (...) {
+        rethrow_for_held("a pre-aggregation", {}, key);
+      }
+    };
+    if (!site_.guard(flow, write, ErrorStage::kProduction)) {
       out.resize(mark.begin);
       continue;
     }

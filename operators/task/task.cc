@@ -2,6 +2,7 @@
 
 #include "operators/plan/record_path.h"
 #include "operators/plan/tie_ranks.h"
+#include "operators/task/held_aggregates.h"
 #include "operators/task/task_builder.h"
 
 #include <weir/runtime/assert.h>
@@ -411,6 +412,9 @@ Error Task::stop_at(const PartitionGroup::Run& run, std::size_t failed) {
   const Offset offset = run.records[failed].offset;
   counters_.count_input(readers_[run.partition].source->id, failed + 1);
   take(run, failed);
+  if (is_of_held_aggregate(context_.status().error())) {
+    return Error(context_.status().error()).with_context("task " + task_id_);
+  }
   return Error(context_.status().error())
       .with_context(fmt::format("task {} at {} offset {}", parts_.id.to_string(),
                                 inputs_[run.partition].to_string(), offset.value()));

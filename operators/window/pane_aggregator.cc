@@ -64,7 +64,7 @@ class PaneAggregator final : public AlignedAggregator {
     if (!is_count_) {
       sum.aggregate->add();
       if (maker_.traits.can_grow) {
-        charge(sum, 2 * sum.aggregate.measure(flow));
+        charge(sum, 2 * sum.aggregate.measure(flow, {site(), rows(), key}));
       }
     }
     if (memory_.is_full()) {

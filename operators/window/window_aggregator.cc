@@ -209,7 +209,7 @@ void WindowAggregator::merge_deferred(Entry* entry, Timestamp position,
   for (const AggregateObject* aggregate : aggregates) {
     merged_->merge(row_key.substr(sizeof(Timestamp)), *aggregate);
   }
-  row = merged_->encode();
+  row = encode_held(*merged_, {site_, rows(), row_key.substr(sizeof(Timestamp))});
   use_states(row.states);
   bounds_.make_room();
   Flow flow;
