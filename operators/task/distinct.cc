@@ -35,6 +35,14 @@ void DistinctCore::advance_time(Timestamp time, Flow& /*flow*/) {
   }
 }
 
+// After a gap in the input, there are more expired rows than the next records delete.
+void DistinctCore::flush_buffered(Timestamp /*stream_time*/, bool early) {
+  if (!early && time_ >= 0 && !store_.needs_early_commit()) {
+    Flow flow;
+    advance_time(time_, flow);
+  }
+}
+
 bool DistinctCore::is_first(ByteView identity, Timestamp timestamp) {
   Result<bool> is_new = remember(identity, timestamp);
   if (!is_new.ok()) {

@@ -2,8 +2,11 @@
 #include "operators/plan/time_plan.h"
 #include "operators/task/expiry_queue.h"
 #include "operators/task/node_clock.h"
+#include "operators/task/orphaned_values.h"
 #include "operators/task/release_pauses.h"
 
+#include <weir/operators/internal/column_list.h>
+#include <weir/operators/internal/row_states.h>
 #include <weir/operators/internal/store_cache.h>
 #include <weir/operators/internal/table_ttl.h>
 
@@ -11,6 +14,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace weir::internal {
@@ -32,6 +36,17 @@ class TableTtlNode final : public Node, public StreamTimer {
         queue_(cache_.store()),
         ttl_ms_(ttl_ms) {
     cache_.watch_updates([this](const StoreCache::Entry& entry) { updated(entry); });
+    const auto& columns = slot.plan->store(slot.stores.front()).columns;
+    if (columns != nullptr && columns->distinct_counts > 0) {
+      const std::string values = slot.stores.front() + std::string(kDistinctValuesSuffix);
+      orphans_.emplace(cache_.store(), wiring.store(values).store(), store_bounds_of(wiring));
+    }
+  }
+
+  void flush_buffered(Timestamp /*stream_time*/, bool early) override {
+    if (orphans_.has_value() && !early) {
+      check(orphans_->sweep());
+    }
   }
 
   Timestamp due() const override { return add_or_max(queue_.oldest(), ttl_ms_); }
@@ -88,6 +103,9 @@ class TableTtlNode final : public Node, public StreamTimer {
       flow.record.stream_time = stream_time;
       const std::string old_value(Store::value(*entry).view());
       WEIR_TRY(cache_.store().put(entry, NullableBytes(), flow.record.timestamp));
+      if (orphans_.has_value()) {
+        WEIR_TRY(orphans_->delete_of(Store::key(*entry), flow.record.timestamp));
+      }
       cache_.updated(entry, cache_.wants_old_value() ? NullableBytes(old_value) : NullableBytes(),
                      flow.record.timestamp, flow);
       if (stops()) {
@@ -102,6 +120,7 @@ class TableTtlNode final : public Node, public StreamTimer {
   Piece piece_;
   Release& release_;
   ExpiryQueue queue_;
+  std::optional<OrphanedValues> orphans_;  // with distinct counts
   std::int64_t ttl_ms_;
 };
 

@@ -23,6 +23,7 @@ class DistinctCore : public Node {
   DistinctCore& operator=(const DistinctCore&) = delete;
 
   void advance_time(Timestamp time, Flow& flow) override;
+  void flush_buffered(Timestamp stream_time, bool early) override;
 
  protected:
   // Whether the record is to be forwarded.
