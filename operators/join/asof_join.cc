@@ -42,13 +42,22 @@ class AsofJoin final : public HoldingOperator {
         [this](const ErasedRecord& record, Flow& flow) { return receive_left(record, flow); });
   }
 
+  void flush_buffered(Timestamp /*stream_time*/, bool early) override {
+    if (!early) {
+      raise_horizon();
+      check(history_.expire(std::min(horizon_, oldest_held())));
+    }
+  }
+
  private:
+  void raise_horizon() { horizon_ = std::max(horizon_, released() - spec_.periods.history_ms); }
+
   bool accepts(const ErasedRecord& record, const Flow& flow) {
-    if (record.key == nullptr || record.value == nullptr) {
-      site_.drop(record.key == nullptr ? DropReason::kNullKey : DropReason::kNullValue, flow);
+    if (record.key == nullptr) {
+      site_.drop(DropReason::kNullKey, flow);
       return false;
     }
-    horizon_ = std::max(horizon_, released() - spec_.periods.history_ms);
+    raise_horizon();
     return !site_.task.refuses_time(flow, store_name_);
   }
 
@@ -59,8 +68,11 @@ class AsofJoin final : public HoldingOperator {
     if (is_late(flow) && flow.record.timestamp <= joined_) {
       report_late(LateKind::kJoin, flow, spec_.periods.grace_ms);
     }
-    WEIR_TRY(history_.put(join_key_of(record, *key_, flow).bytes, flow.exact_time(),
-                          right_value_->write(record.value), std::min(horizon_, oldest_held())));
+    const NullableBytes value = record.value == nullptr
+                                    ? NullableBytes()
+                                    : NullableBytes(right_value_->write(record.value));
+    WEIR_TRY(history_.put(join_key_of(record, *key_, flow).bytes, flow.exact_time(), value,
+                          std::min(horizon_, oldest_held())));
     return pass(flow);
   }
 
@@ -69,6 +81,9 @@ class AsofJoin final : public HoldingOperator {
       finish_release();
       results_.emit(nullptr, record.value, nullptr, flow);
       return {};
+    }
+    if (record.key != nullptr && record.value == nullptr) {
+      return drop(DropReason::kNullValue, flow);
     }
     if (!accepts(record, flow)) {
       return {};

@@ -7,7 +7,9 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 namespace weir::internal {
 
@@ -15,26 +17,41 @@ namespace weir::internal {
 //
 // Ownership: borrows its arguments. Threading: confined to the task.
 // Bounds:    a sweep passes over the store several times as fast as rows are added, so outdated rows
-//            are a fraction of the others. The last value of a key stays.
+//            are a fraction of the others. The last value of a key stays until it is deleted.
+//            The oldest deletions are queued, and a scan finds the others when they are due.
 class ValueHistory {
  public:
   ValueHistory(state::KeyValueStore& store, StoreBounds& bounds) : store_(store), bounds_(bounds) {}
 
-  // Replaces a value of the same time. No time before `horizon` may be looked up afterwards.
-  Status put(ByteView key, ExactTime time, ByteView value, Timestamp horizon);
+  // Replaces a value of the same time. Null deletes the key from that time on. No time before
+  // `horizon` may be looked up afterwards.
+  Status put(ByteView key, ExactTime time, NullableBytes value, Timestamp horizon);
+  // Removes the rows that were deleted before `horizon`, and some outdated ones. Call it before each
+  // commit. It stops early if the store needs one.
+  Status expire(Timestamp horizon);
   // The last value at or before `time`, or null. It is valid until the next call.
   Result<NullableBytes> find(ByteView key, ExactTime time);
 
  private:
   static constexpr std::size_t kPutsPerSweep = 64;
   static constexpr std::size_t kRowsPerSweep = 3 * kPutsPerSweep;
+  static constexpr std::size_t kQueuedDeletionsMax = 65'536;
 
+  Status put_deletion(ByteView key, ExactTime time);
+  void queue_deletion(Timestamp time, ByteView row_key);
+  Status load_deletions();
   Status sweep(Timestamp horizon);
+  Status sweep_key(ByteView prefix, Timestamp horizon);
+  Status sweep_rows(state::StoreIterator& rows, std::size_t rows_max, Timestamp horizon,
+                    std::string& last);
 
   state::KeyValueStore& store_;
   StoreBounds& bounds_;
   std::size_t puts_ = 0;
-  std::optional<std::string> swept_to_;  // nullopt before the first sweep
+  std::optional<std::string> swept_to_;                    // nullopt before the first sweep
+  Timestamp expired_before_ = 0;                           // the horizon of the last expire()
+  std::set<std::pair<Timestamp, std::string>> deletions_;  // with the prefixes of their keys
+  Timestamp queued_before_ = 0;                            // all earlier deletions are queued
   std::string row_key_;
   std::string found_;
 };
