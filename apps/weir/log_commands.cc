@@ -135,6 +135,7 @@ Result<log::ErasureResult> erase_directory(const CommonOptions& common, const st
     WEIR_TRY(state_dir.empty() ? Status()
                                : erase_local_state(posix_file_system(), state_dir, result));
   }
+  note_kept_rows(data, result);
   return result;
 }
 

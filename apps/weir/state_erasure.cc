@@ -1,5 +1,7 @@
 #include "apps/weir/state_erasure.h"
 
+#include <weir/log/embedded_log.h>
+#include <weir/operators/internal/kept_rows.h>
 #include <weir/operators/session_status.h>
 #include <weir/state/checkpoint_store.h>
 #include <weir/state/checkpoint_validity.h>
@@ -84,7 +86,39 @@ Status erase_state_below(FileSystem& files, const std::string& parent, int level
   return {};
 }
 
+Status add_kept_rows(const std::string& data, log::ErasureResult& result) {
+  WEIR_TRY_ASSIGN(const auto directory, log::EmbeddedLog::open(data, {.read_only = true}));
+  WEIR_TRY_ASSIGN(const auto plans, read_application_plans(*directory, posix_file_system(),
+                                                           join_path(data, "state")));
+  for (const auto& [id, plan] : plans) {
+    WEIR_TRY(plan.status());
+    WEIR_TRY_ASSIGN(const auto kept, internal::find_kept_rows(*directory, *plan));
+    for (const internal::KeptRows& rows : kept) {
+      result.remnants.push_back(
+          {join_path(join_path(data, "log"), rows.changelog.to_string()), rows.what});
+    }
+  }
+  return {};
+}
+
 }  // namespace
+
+void note_kept_rows(const std::string& data, log::ErasureResult& result) {
+  const auto is_changelog = [](const TopicDescription& topic) {
+    return topic.name.ends_with("-changelog");
+  };
+  if (std::ranges::none_of(result.compacted_topics, is_changelog)) {
+    return;
+  }
+  if (const Status added = add_kept_rows(data, result); !added.ok()) {
+    result.remnants.push_back(
+        {join_path(data, "log"),
+         fmt::format(
+             "its changelogs may have rows that tombstones do not reach, which could not be "
+             "checked ({}); search them with `weir log dump`",
+             added.error().message())});
+  }
+}
 
 Status erase_local_state(FileSystem& files, const std::string& state_dir,
                          log::ErasureResult& result) {

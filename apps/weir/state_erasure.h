@@ -12,4 +12,7 @@ namespace weir::cli {
 Status erase_local_state(FileSystem& files, const std::string& state_dir,
                          log::ErasureResult& result);
 
+// Adds the changelogs of the erased directory that find_kept_rows() reports, or why it could not.
+void note_kept_rows(const std::string& data, log::ErasureResult& result);
+
 }  // namespace weir::cli

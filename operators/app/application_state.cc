@@ -87,10 +87,11 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
                                    std::move(from.stores), from.tasks});
   }
   for (auto& from : recorded.stores) {
-    plan.stores.push_back(
-        {std::move(from.name), from.key_serde, from.value_serde, std::move(from.changelog_topic),
-         layout_or_serde(from.key_layout, from.key_serde),
-         layout_or_serde(from.value_layout, from.value_serde), std::move(from.schema)});
+    plan.stores.push_back({std::move(from.name), from.key_serde, from.value_serde,
+                           std::move(from.changelog_topic),
+                           layout_or_serde(from.key_layout, from.key_serde),
+                           layout_or_serde(from.value_layout, from.value_serde),
+                           std::move(from.schema), from.row_lifetime_ms});
   }
   for (auto& from : recorded.source_topics) {
     plan.input_tasks.emplace(from.name, from.partitions);

@@ -6,6 +6,7 @@
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/plan/input_uses.h"
 #include "operators/plan/order_plan.h"
+#include "operators/plan/row_lifetime.h"
 #include "operators/session/session_partition.h"
 #include "operators/upgrade/emit_change.h"
 
@@ -53,6 +54,7 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
                              internal_topic_name(id, changelog_name(store.name)), store.layout.key,
                              store.layout.value, store.schema});
     record.stores.back().emit = emit_of(plan, store.name);
+    record.stores.back().row_lifetime_ms = row_lifetime_ms(plan, store);
     if (store.columns != nullptr) {
       record.stores.back().column_members = store.columns->members;
     }

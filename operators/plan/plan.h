@@ -37,6 +37,7 @@ struct PlanStore {
   // Its keys are pairs whose first element is the key of an input record.
   bool has_paired_keys = false;
   std::shared_ptr<const ColumnSummary> columns = {};  // null unless it has the rows of Columns
+  std::int64_t row_lifetime_ms = 0;  // if its node's traits do not tell; see row_lifetime_ms()
 };
 
 // Of a source.

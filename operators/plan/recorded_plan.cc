@@ -39,6 +39,7 @@ void write_store(const RecordedPlan::Store& from, File::Store& to) {
   to.set_value_layout(from.value_layout);
   to.set_changelog_topic(from.changelog_topic);
   to.set_emit(static_cast<std::uint32_t>(from.emit));
+  to.set_row_lifetime_ms(from.row_lifetime_ms);
   for (const ColumnMember& member : from.column_members) {
     File::ColumnMember& written = *to.add_column_members();
     written.set_name(member.name);
@@ -66,6 +67,7 @@ Result<RecordedPlan::Store> read_store(const File::Store& from) {
   if (from.emit() <= static_cast<std::uint32_t>(RecordedEmit::kRevisedOnUpdate)) {
     to.emit = static_cast<RecordedEmit>(from.emit());
   }
+  to.row_lifetime_ms = from.row_lifetime_ms();
   if (!from.has_schema()) {
     return to;
   }

@@ -44,6 +44,7 @@ struct RecordedPlan {
     state::StoreSchema schema = {};
     std::vector<ColumnMember> column_members = {};  // empty in plans up to version 0.5
     RecordedEmit emit = RecordedEmit::kUnknown;
+    std::int64_t row_lifetime_ms = 0;  // see row_lifetime_ms(); only for tools
     friend bool operator==(const Store&, const Store&) = default;
   };
   struct SourceTopic {

@@ -104,6 +104,7 @@ Handle plan_distinct(const Handle& parent, const StoreDeclaration& store, std::i
   builder.add_store(node, std::string(store.name), store, false);
   builder.plan().stores.back().is_keyed_by_record = is_by_key;
   builder.plan().stores.back().has_paired_keys = !is_by_key;
+  builder.plan().stores.back().row_lifetime_ms = within_ms;
   return {parent.plan, node};
 }
 

@@ -93,7 +93,8 @@ class Directory(ErasureCase):
         self.weir("produce", "lines", stdin=b"annabel bob\n")
         self.word_count()
         self.assertIn("repartition", str(self.traces()))
-        self.assertEqual(self.erase(), "")
+        # The word stays in its count.
+        self.assertRegex(self.erase(), r"\A(the rows of store \S+ do not expire, .*\n?)+\Z")
         self.assertNotIn("repartition", str(self.traces()))
         self.weir("produce", "lines", stdin=b"bob\n")
         self.word_count()

@@ -47,6 +47,9 @@ struct ApplicationPlan {
     std::string value_layout = {};
     ///@}
     state::StoreSchema schema = {};  ///< The kind and the retention of the store.
+    /// The event time after which its operator deletes a row, unless `schema` has that. It is
+    /// `INT64_MAX` if rows never expire and a tombstone may not reach them, and otherwise 0.
+    std::int64_t row_lifetime_ms = 0;
   };
   /// An `in_lanes()` operator, which is a sub-topology with its own consumer group.
   struct Lanes {
