@@ -22,6 +22,7 @@ class OrphanedValues {
   // Deletes those that version 0.6 or a crash has left, in one pass over the store. It stops when
   // the store needs a commit, and the next call continues.
   Status sweep();
+  bool has_changes() const { return !values_.scope_empty(); }
 
  private:
   Result<bool> has_row(ByteView key);

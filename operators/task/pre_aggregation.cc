@@ -77,14 +77,14 @@ void CombinerCore::flush_buffered(Timestamp stream_time, bool /*early*/) {
     const ByteView key = keys_.key(number);
     const SinkMark mark{.begin = out.size(), .key_end = out.size() + key.size(), .writer = &site_};
     out.append(key);
-    const auto write = [&] {
+    const auto write_row = [&] {
       try {
         write_partial(number, out);
       } catch (...) {
         rethrow_for_held("a pre-aggregation", {}, key);
       }
     };
-    if (!site_.guard(flow, write, ErrorStage::kProduction)) {
+    if (!site_.guard(flow, write_row, ErrorStage::kProduction)) {
       out.resize(mark.begin);
       continue;
     }

@@ -43,6 +43,11 @@ class TableTtlNode final : public Node, public StreamTimer {
     }
   }
 
+  bool init() override {
+    flush_buffered(kNoTimestamp, false);
+    return orphans_.has_value() && orphans_->has_changes();
+  }
+
   void flush_buffered(Timestamp /*stream_time*/, bool early) override {
     if (orphans_.has_value() && !early) {
       check(orphans_->sweep());
