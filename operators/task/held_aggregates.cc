@@ -14,9 +14,6 @@
 namespace weir::internal {
 namespace {
 
-constexpr std::string_view kHeldAggregateText =
-    "cannot store the aggregate of all records with key";
-
 std::atomic<std::size_t>& held_bytes_of_process() {
   static std::atomic<std::size_t> bytes{0};
   return bytes;
@@ -39,9 +36,12 @@ bool may_hold_objects(const NodeSlot& slot, const TaskContext& task,
          is_only_user_of_store(slot);
 }
 
-void rethrow_for_held(std::string_view holder, std::string_view key_layout, ByteView key) {
+void rethrow_for_held(TaskContext& task, std::string_view holder, std::string_view key_layout,
+                      ByteView key) {
+  task.acquit_record();
   const std::string context =
-      fmt::format("{} {} {}", holder, kHeldAggregateText, state::key_excerpt(key_layout, key));
+      fmt::format("{} cannot store the aggregate of all records with key {}", holder,
+                  state::key_excerpt(key_layout, key));
   try {
     throw;
   } catch (const std::exception& exception) {
@@ -51,10 +51,6 @@ void rethrow_for_held(std::string_view holder, std::string_view key_layout, Byte
   }
 }
 
-bool is_of_held_aggregate(const Error& error) {
-  return error.message().find(kHeldAggregateText) != std::string::npos;
-}
-
 // The flow has no record, so that none becomes a dead letter.
 EncodedAggregate encode_held(AggregateObject& object, const HeldRow& row) {
   try {
@@ -62,7 +58,8 @@ EncodedAggregate encode_held(AggregateObject& object, const HeldRow& row) {
   } catch (...) {
     const state::StoreOptions& options = row.store.options();
     row.site.guard(Flow(), [&] {
-      rethrow_for_held(fmt::format("store '{}'", options.name), options.key_layout, row.key);
+      rethrow_for_held(row.site.task, fmt::format("store '{}'", options.name), options.key_layout,
+                       row.key);
     });
     throw;
   }

@@ -19,10 +19,8 @@ bool may_hold_objects(const NodeSlot& slot, const TaskContext& task, const Aggre
 
 // For the exception that is being handled, thrown by the serde of an aggregate that several records
 // have changed. Throws it again with the key. `holder` names the store or the operator.
-[[noreturn]] void rethrow_for_held(std::string_view holder, std::string_view key_layout,
-                                   ByteView key);
-// Whether the error is from there. The record that the task is processing is then not its cause.
-bool is_of_held_aggregate(const Error& error);
+[[noreturn]] void rethrow_for_held(TaskContext& task, std::string_view holder,
+                                   std::string_view key_layout, ByteView key);
 
 // Where an aggregate will be stored.
 struct HeldRow {

@@ -81,7 +81,7 @@ void CombinerCore::flush_buffered(Timestamp stream_time, bool /*early*/) {
       try {
         write_partial(number, out);
       } catch (...) {
-        rethrow_for_held("a pre-aggregation", {}, key);
+        rethrow_for_held(site_.task, "a pre-aggregation", {}, key);
       }
     };
     if (!site_.guard(flow, write_row, ErrorStage::kProduction)) {

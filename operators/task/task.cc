@@ -2,7 +2,6 @@
 
 #include "operators/plan/record_path.h"
 #include "operators/plan/tie_ranks.h"
-#include "operators/task/held_aggregates.h"
 #include "operators/task/task_builder.h"
 
 #include <weir/runtime/assert.h>
@@ -412,7 +411,7 @@ Error Task::stop_at(const PartitionGroup::Run& run, std::size_t failed) {
   const Offset offset = run.records[failed].offset;
   counters_.count_input(readers_[run.partition].source->id, failed + 1);
   take(run, failed);
-  if (is_of_held_aggregate(context_.status().error())) {
+  if (!context_.blames_record()) {
     return Error(context_.status().error()).with_context("task " + task_id_);
   }
   return Error(context_.status().error())

@@ -130,7 +130,13 @@ class TaskContext {
   // Remembers the first error; the task stops behind the record that caused it.
   void fail(Error error, FailureKind kind = FailureKind::kRecord);
   bool failed() const { return failed_; }
-  void begin_run() { stops_run_ = failed_; }
+  // The record that is being processed did not cause the next failure.
+  void acquit_record() { blames_record_ = false; }
+  bool blames_record() const { return blames_record_; }
+  void begin_run() {
+    stops_run_ = failed_;
+    blames_record_ = true;
+  }
   // A serde outage: ends the run before the present record, which is tried again later.
   void pause(Error outage);
   // Returns, once, the error of pause().
@@ -267,6 +273,7 @@ class TaskContext {
   SinkBuffer* fatal_letters_ = nullptr;
   WorkTimer timer_;
   bool failed_ = false;
+  bool blames_record_ = true;
   bool defers_record_ = false;
   bool stops_run_ = false;
   bool is_catching_up_ = false;
