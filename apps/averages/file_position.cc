@@ -4,6 +4,7 @@
 #include "apps/lib/input/ascii.h"
 
 #include <weir/runtime/crc32c.h>
+#include <weir/runtime/internal/topic_adoption.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -29,13 +30,12 @@ FilePosition::FilePosition(Backend& log, log::Producer& producer, TopicDescripti
 
 Result<FilePosition> FilePosition::open(Backend& log, log::Producer& producer,
                                         const std::string& topic, const std::string& path) {
-  const auto created = log.admin().create_topic(
+  WEIR_TRY(internal::create_or_adopt_topic(
+      log.admin(),
       {kTopic,
        1,
-       {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"weir.ordered", "true"}}});
-  if (!created.ok() && created.error().code() != Errc::kTopicExists) {
-    return created.error();
-  }
+       {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"weir.ordered", "true"}}},
+      internal::Adoption::kCorrect));
   // The file name is not resolved: it may be a link that rotation redirects.
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(path, error);

@@ -10,6 +10,7 @@
 #include <weir/log/stored_log.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/internal/split_key_watch.h>
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/internal/topic_growth.h>
 
 #include <fmt/format.h>
@@ -120,6 +121,9 @@ class Copier final : public Target {
     Result<TopicDescription> there = log.admin().describe_topic(topic);
     if (!there.ok() && there.error().code() == Errc::kUnknownTopic) {
       there = copier->settings_.emplace(log.admin(), topic, source.config).create_topic(partitions);
+    } else if (there.ok()) {
+      WEIR_TRY(
+          internal::adopt_topic(log.admin(), topic, history_config(), internal::Adoption::kWarn));
     }
     WEIR_TRY(there.status());
     if (there->partitions < partitions) {

@@ -6,6 +6,7 @@
 #include "apps/weir/mirror_target.h"
 
 #include <weir/runtime/internal/current_metadata.h>
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/format.h>
@@ -84,6 +85,18 @@ Result<std::int64_t> sum_of_end_offsets(Admin& admin, const TopicDescription& to
   return sum;
 }
 
+// A topic that has records may be in use as it is.
+Status adopt_copy(const MirrorContext& context, const TopicDescription& source,
+                  const TopicDescription& target) {
+  MirrorContext silent = context;
+  silent.quiet = true;
+  WEIR_TRY_ASSIGN(const TopicConfig config, config_of_copy(silent, source));
+  WEIR_TRY_ASSIGN(const std::int64_t offsets, sum_of_end_offsets(context.target.admin(), target));
+  return internal::adopt_topic(
+      context.target.admin(), target.name, config,
+      offsets == 0 ? internal::Adoption::kCorrect : internal::Adoption::kWarn);
+}
+
 // Records that were placed by the count of `target` must be copied again if they may have missed
 // the cuts of a later growth.
 Status check_not_sealed(Admin& admin, const TopicDescription& target) {
@@ -146,6 +159,8 @@ Status TopicMirror::prepare_target() {
       context_.target.admin().describe_topic(context_.target_name(source_.name));
   if (!found.ok() && found.error().code() == Errc::kUnknownTopic) {
     found = create_copy(context_, source_);
+  } else if (found.ok()) {
+    WEIR_TRY(adopt_copy(context_, source_, *found));
   }
   WEIR_TRY_ASSIGN(target_, std::move(found));
   if (context_.options.partitions.value_or(target_.partitions) != target_.partitions) {

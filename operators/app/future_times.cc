@@ -1,13 +1,13 @@
 #include "operators/app/future_times.h"
 
 #include "operators/commit/log_scan.h"
-#include "operators/commit/topic_setting_values.h"
 #include "operators/plan/time_plan.h"
 #include "operators/task/input_progress.h"
 #include "operators/task/refused_timestamp.h"
 #include "operators/upgrade/accepted_changes.h"
 
 #include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/internal/topic_setting_values.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>

@@ -11,6 +11,7 @@
 #include "operators/upgrade/emit_change.h"
 
 #include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -131,10 +132,11 @@ Status correct_settings(Admin& admin, const RecordedPlan& next, const KnownTopic
   return {};
 }
 
-// The state directory has a copy of the plan, so this topic does not prevent a start.
-void correct_shared_plans_settings(Admin& admin) {
-  if (const Status plans = correct_changelog_settings(admin, kPlansTopic); !plans.ok()) {
-    WEIR_WARN("recorded plans can be lost error=\"{}\"", plans.error().to_string());
+// The topic is the user's, who has created it.
+void warn_of_expiring_letters(Admin& admin, const std::string& topic) {
+  if (!topic.empty()) {
+    adopt_topic(admin, topic, keeping_all_records(), Adoption::kWarn)
+        .ignore("a missing topic or an outage is reported next");
   }
 }
 
@@ -362,6 +364,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   WEIR_TRY(migrator_.load());
   std::unique_ptr<MigrationLock> lock;
   if (std::exchange(is_starting_, false)) {
+    warn_of_expiring_letters(log_.admin(), options_.dead_letter_topic);
     warn_of_shared_outputs(plan_, options_.application_id, migrator_.registry());
     WEIR_TRY_ASSIGN(lock, migrator_.lock_for_split());
   }

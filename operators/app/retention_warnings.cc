@@ -1,7 +1,6 @@
 #include "operators/app/retention_warnings.h"
 
-#include "operators/commit/topic_setting_values.h"
-
+#include <weir/runtime/internal/topic_setting_values.h>
 #include <weir/runtime/logger.h>
 
 #include <chrono>

@@ -12,9 +12,6 @@
 
 namespace weir::internal {
 
-// "a=1, b=2"
-std::string settings_text(const TopicConfig& config);
-
 // What the changelog of a store needs besides compaction.
 TopicConfig history_settings(const state::StoreSchema& schema);
 

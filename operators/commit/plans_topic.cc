@@ -214,6 +214,12 @@ Status create_plans_topic(Admin& admin, const std::string& name, std::int32_t re
   return create_if_missing(admin, spec);
 }
 
+void correct_shared_plans_settings(Admin& admin) {
+  if (const Status plans = correct_changelog_settings(admin, kPlansTopic); !plans.ok()) {
+    WEIR_WARN("recorded plans can be lost error=\"{}\"", plans.error().to_string());
+  }
+}
+
 Result<std::string> plans_topic_of(Admin& admin, const std::string& owner) {
   if (owner.empty()) {
     return std::string(kPlansTopic);
@@ -239,6 +245,9 @@ Status choose_plans_topic(Backend& log, const PlansOwner& owner) {
     shared = create_plans_topic(admin, kPlansTopic, owner.replication_factor);
   } else if (found.ok()) {
     shared = try_reading_shared_plans(log);
+  }
+  if (found.ok() && shared.ok() && owner.kind == PlansOwner::Kind::kSessions) {
+    correct_shared_plans_settings(admin);
   }
   // A session processor can run without a topic. Others report the cause when they write.
   const bool may_continue = shared.ok() || is_missing;

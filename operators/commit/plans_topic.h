@@ -16,6 +16,8 @@ namespace weir::internal {
 inline constexpr const char* kPlansTopic = "__weir_plans";
 
 Status create_plans_topic(Admin& admin, const std::string& name, std::int32_t replication_factor);
+// A failure is a warning, because a program can start without this topic.
+void correct_shared_plans_settings(Admin& admin);
 
 // The owner's own topic if that has ever had a record; otherwise, and for an empty `owner`,
 // kPlansTopic. It changes nothing.

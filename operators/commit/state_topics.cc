@@ -4,6 +4,7 @@
 #include "operators/commit/lane_map_topic.h"
 
 #include <weir/operators/internal/session_families.h>
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>

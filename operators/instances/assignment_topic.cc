@@ -1,6 +1,6 @@
 #include "operators/instances/assignment_topic.h"
 
-#include "operators/commit/state_topics.h"
+#include <weir/runtime/internal/topic_adoption.h>
 
 #include <chrono>
 #include <utility>
@@ -11,12 +11,13 @@ Result<std::unique_ptr<AssignmentTopic>> AssignmentTopic::open(Backend& backend,
                                                                const AppOptions& options) {
   const TopicPartition partition{assignment_topic_name(options.application_id), PartitionId(0)};
   // Nobody reads a record that is older than its own start.
-  WEIR_TRY(create_if_missing(
+  WEIR_TRY(create_or_adopt_topic(
       backend.admin(),
       {.name = partition.topic,
        .partitions = 1,
        .config = {{"cleanup.policy", "delete"}, {"retention.ms", "3600000"}},
-       .replication_factor = static_cast<std::int32_t>(options.replication_factor)}));
+       .replication_factor = static_cast<std::int32_t>(options.replication_factor)},
+      Adoption::kCorrect));
   auto topic = std::make_unique<AssignmentTopic>();
   WEIR_TRY_ASSIGN(const PartitionOffsets offsets, backend.admin().offsets(partition));
   WEIR_TRY_ASSIGN(topic->source_, backend.make_source({}));

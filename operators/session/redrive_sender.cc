@@ -8,6 +8,8 @@
 #include "operators/session/dead_letter_headers.h"
 #include "operators/session/dead_letter_reader.h"
 
+#include <weir/runtime/internal/topic_adoption.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -29,10 +31,8 @@ Status RedriveSender::open() {
   WEIR_TRY_ASSIGN(const TopicDescription letters, log_.admin().describe_topic(topic_));
   topic_id_ = letters.id;
   const std::string name = redriven_topic_of(topic_);
-  const auto made = log_.admin().create_topic({name, 1, {{"cleanup.policy", "compact"}}});
-  if (!made.ok() && made.error().code() != Errc::kTopicExists) {
-    return made.status();
-  }
+  WEIR_TRY(create_or_adopt_topic(log_.admin(), {name, 1, {{"cleanup.policy", "compact"}}},
+                                 Adoption::kCorrect));
   WEIR_TRY_ASSIGN(lock_, RedriveLock::acquire(log_, topic_));
   WEIR_TRY_ASSIGN(sink_, log_.make_sink({.client_id = "weir-redrive", .transactional_id = {}}));
   return sink_->open_topic(name).status();
@@ -65,17 +65,16 @@ Status RedriveSender::create_redrive_topic(const std::string& name,
                                            const TopicDescription& source) {
   constexpr std::int64_t kAddedHeaderBytes = 4 << 10;
   Admin& admin = log_.admin();
+  TopicConfig config = keeping_all_records();
+  config.insert({{"message.timestamp.type", "CreateTime"},
+                 {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}});
   WEIR_TRY_ASSIGN(const auto existing, describe_if_exists(admin, name));
   if (existing.has_value()) {
+    WEIR_TRY(adopt_topic(admin, name, config, Adoption::kCorrect));
     return existing->partitions < source.partitions
                ? admin.grow_topic(name, source.partitions, OrderedGrowth::kForce)
                : Status();
   }
-  TopicConfig config{{"cleanup.policy", "delete"},
-                     {"retention.ms", "-1"},
-                     {"retention.bytes", "-1"},
-                     {"message.timestamp.type", "CreateTime"},
-                     {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}};
   WEIR_TRY_ASSIGN(TopicDescription letters, admin.describe_topic(topic_));
   const std::string& limit = letters.config["max.message.bytes"];
   if (std::int32_t bytes = 0;

@@ -7,6 +7,7 @@
 #include "operators/session/dead_letter_writer.h"
 #include "operators/session/session_changelog.h"
 
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/session_settings.h>
@@ -103,13 +104,12 @@ Result<std::vector<SessionInput>> prepare_session_topics(Backend& backend,
     WEIR_TRY_ASSIGN(const std::int32_t chosen,
                     prepare_session_families(backend, options, input, host));
     inputs.push_back({input, chosen});
-    // Set explicitly, because a broker's defaults could remove records before they are redriven.
-    const TopicConfig keep_all = {
-        {"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
-    WEIR_TRY(create_if_missing(
-        backend.admin(),
-        {dead_letter_topic_of(options, topic), input.partitions,
-         with_durability(keep_all, options.internal_durability), options.replication_factor}));
+    WEIR_TRY(
+        create_or_adopt_topic(backend.admin(),
+                              {dead_letter_topic_of(options, topic), input.partitions,
+                               with_durability(keeping_all_records(), options.internal_durability),
+                               options.replication_factor},
+                              Adoption::kCorrect));
     warn_if_keys_are_checked(backend.admin(), dead_letter_topic_of(options, topic));
     WEIR_TRY(prepare_lane_maps(backend, options, topic));
   }

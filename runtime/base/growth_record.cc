@@ -1,6 +1,7 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/internal/growth_record.h>
 #include <weir/runtime/internal/partition_scanner.h>
+#include <weir/runtime/internal/topic_adoption.h>
 
 #include <fmt/format.h>
 
@@ -78,16 +79,12 @@ Result<GrowthRecord> GrowthRecord::decode(const std::string& text) {
 }
 
 Status write_growth_record(Backend& log, const std::string& topic, const GrowthRecord& record) {
-  if (!log.admin().describe_topic(kGrowthTopic).ok()) {
-    // All readers depend on it, and a cluster's default is often a single replica.
-    WEIR_TRY_ASSIGN(const TopicDescription grown, log.admin().describe_topic(topic));
-    const std::int32_t replicas = grown.replication_factor > 1 ? grown.replication_factor : -1;
-    const Result<TopicDescription> created =
-        log.admin().create_topic({kGrowthTopic, 1, {{"cleanup.policy", "compact"}}, replicas});
-    if (!created.ok() && created.error().code() != Errc::kTopicExists) {
-      return created.error();
-    }
-  }
+  // All readers depend on it, and a cluster's default is often a single replica.
+  WEIR_TRY_ASSIGN(const TopicDescription grown, log.admin().describe_topic(topic));
+  const std::int32_t replicas = grown.replication_factor > 1 ? grown.replication_factor : -1;
+  WEIR_TRY(create_or_adopt_topic(log.admin(),
+                                 {kGrowthTopic, 1, {{"cleanup.policy", "compact"}}, replicas},
+                                 Adoption::kCorrect));
   SinkOptions options;
   options.delivery_timeout = std::chrono::seconds(30);
   WEIR_TRY_ASSIGN(const auto sink, log.make_sink(options));

@@ -1,5 +1,6 @@
 """Inputs and internal topics that would give an application wrong state, as a user meets them."""
 import json
+import shutil
 import subprocess
 from unittest import mock
 
@@ -75,3 +76,60 @@ class WrongState(support.Case):
         self.word_count("--text", "-", "--application-id", "pb", "--input", "pin", stdin=b"a\n")
         self.weir("group", "reset", "pb", "--topic", "pin", "--to-latest", code=2)
         self.assertIn("processing.exception.handler", self.stderr)
+
+
+class AdoptedTopics(support.Case):
+    """A topic without settings is what a consumer's request leaves on Kafka: it keeps records for seven days."""
+
+    def create(self, *topics):
+        for topic in topics:
+            self.weir("topic", "create", topic)
+
+    def setting(self, topic, name):
+        return json.loads(self.weir("topic", "describe", topic, "-o", "json"))["config"].get(name)
+
+    def chat(self):
+        self.run_program("chat_sessions", "--quiet", "--sessions", "4", "--messages", "20", "--fail-rate", "0",
+                         "--nonsense-rate", "0.5")
+
+    def test_dead_letters_and_their_redrives_are_kept(self):
+        self.create("chat.dlq", "chat.dlq.redriven", "travel-bot-chat-redrive")
+        self.chat()
+        self.weir("dlq", "redrive", "chat.dlq", "--execute")
+        for topic in ("chat.dlq", "travel-bot-chat-redrive"):
+            self.assertEqual(self.setting(topic, "retention.ms"), "-1")
+        self.assertEqual(self.setting("chat.dlq.redriven", "cleanup.policy"), "compact")
+
+    def test_settings_that_were_chosen_for_dead_letters_stay(self):
+        self.weir("topic", "create", "chat.dlq", "--config", "retention.ms=86400000", "--config",
+                  "cleanup.policy=compact,delete")
+        self.chat()
+        self.assertIn("topic chat.dlq is compacted", self.stderr)
+        self.assertEqual(self.setting("chat.dlq", "retention.ms"), "86400000")
+
+    def test_the_dead_letters_of_an_export_are_kept(self):
+        self.create("t", "t.export.dlq")
+        self.weir("produce", "t", stdin=b'{"a":1,"a":2}\n')
+        self.weir("export", "t", "--to-dir", f"{self.folder}/out", "--format", "csv", "--on-error", "dead-letter")
+        self.assertEqual(self.weir("consume", "t.export.dlq"), b'{"a":1,"a":2}\n')
+        self.assertEqual(self.setting("t.export.dlq", "retention.ms"), "-1")
+
+    def test_the_target_of_a_mirror_keeps_old_records(self):
+        self.create("t", "copy", "copy.mirrored")
+        self.weir("produce", "t", stdin=b"a\n")
+        source = f"{self.folder}/source"
+        shutil.copytree(self.data, source)
+        self.weir("mirror", "t", "--from-data", source, "--to-data", self.data, "--to-topic", "copy")
+        self.assertEqual(self.setting("copy", "retention.ms"), "-1")
+        self.assertEqual(self.setting("copy.mirrored", "cleanup.policy"), "compact")
+
+    def test_a_program_warns_of_the_users_topics_that_expire_rows_or_letters(self):
+        self.create("lines", "word-counts", "letters")
+        run = ("count_words", "--until-end", "--config", "errors.dead.letter.queue.topic.name=letters")
+        self.run_program(*run)
+        self.assertRegex(self.stderr, "topic word-counts can lose data with .*: set cleanup.policy=compact")
+        self.assertRegex(self.stderr, "topic letters can lose data with .*: set retention.ms=-1")
+        self.weir("topic", "alter", "word-counts", "--config", "cleanup.policy=compact")
+        self.weir("topic", "alter", "letters", "--config", "retention.ms=604800000")
+        self.run_program(*run)
+        self.assertNotIn("can lose data", self.stderr)

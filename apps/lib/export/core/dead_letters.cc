@@ -1,6 +1,7 @@
 #include "apps/lib/export/core/dead_letters.h"
 
 #include <weir/runtime/internal/job_record.h>
+#include <weir/runtime/internal/topic_adoption.h>
 
 #include <fmt/format.h>
 
@@ -113,7 +114,11 @@ void DeadLetters::discard() {
 // The topic keeps its records, and has room for the source's largest ones plus the headers.
 Status DeadLetters::create_topic() {
   const Result<TopicDescription> existing = log_.admin().describe_topic(topic_);
-  if (existing.ok() || existing.error().code() != Errc::kUnknownTopic) {
+  TopicConfig config = internal::keeping_all_records();
+  if (existing.ok()) {
+    return internal::adopt_topic(log_.admin(), topic_, config, internal::Adoption::kCorrect);
+  }
+  if (existing.error().code() != Errc::kUnknownTopic) {
     return existing.status();
   }
   WEIR_TRY_ASSIGN(TopicDescription source, log_.admin().describe_topic(source_topic_));
@@ -122,11 +127,9 @@ Status DeadLetters::create_topic() {
   const std::string& configured = source.config["max.message.bytes"];
   std::from_chars(configured.data(), configured.data() + configured.size(), bytes_max);
   bytes_max = std::min<std::int64_t>(bytes_max + kHeaderRoom, INT32_MAX);
-  const Result<TopicDescription> created = log_.admin().create_topic(
-      {.name = topic_,
-       .partitions = 1,
-       .config = {{"retention.ms", "-1"}, {"max.message.bytes", std::to_string(bytes_max)}}});
-  return created.ok() || created.error().code() == Errc::kTopicExists ? Status() : created.status();
+  config["max.message.bytes"] = std::to_string(bytes_max);
+  return internal::create_or_adopt_topic(log_.admin(), {topic_, 1, config},
+                                         internal::Adoption::kCorrect);
 }
 
 Status DeadLetters::send_all() {

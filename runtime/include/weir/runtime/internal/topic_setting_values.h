@@ -5,9 +5,12 @@
 #include <charconv>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
+
+// Not a stable API.
 
 namespace weir::internal {
 
@@ -18,6 +21,9 @@ class TopicSettingValues {
   explicit TopicSettingValues(const std::vector<TopicSetting>& settings) {
     for (const TopicSetting& setting : settings) {
       values_.emplace(setting.name, setting.value);
+      if (setting.source == SettingSource::kTopic) {
+        own_.insert(setting.name);
+      }
     }
   }
 
@@ -25,6 +31,8 @@ class TopicSettingValues {
     const auto found = values_.find(name);
     return found == values_.end() ? std::nullopt : std::optional(found->second);
   }
+  // Whether it is set on the topic, and is not a default of the broker.
+  bool is_own(const std::string& name) const { return own_.contains(name); }
   bool has_policy(std::string_view policy) const {
     return find("cleanup.policy").value_or("").find(policy) != std::string::npos;
   }
@@ -38,6 +46,7 @@ class TopicSettingValues {
 
  private:
   TopicConfig values_;
+  std::set<std::string> own_;
 };
 
 }  // namespace weir::internal
