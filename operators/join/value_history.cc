@@ -77,20 +77,25 @@ void ValueHistory::queue_deletion(Timestamp time, ByteView row_key) {
   }
 }
 
-Status ValueHistory::load_deletions() {
-  queued_before_ = INT64_MAX;
-  WEIR_TRY_ASSIGN(const auto rows, store_.scan({}, std::nullopt));
-  for (; rows->valid(); rows->next()) {
+// Continues the pass over the store.
+Status ValueHistory::load_deletions(const std::string& from) {
+  WEIR_TRY_ASSIGN(const auto rows, store_.scan(from, std::nullopt));
+  for (std::size_t i = 0; i < kRowsPerLoad && rows->valid(); ++i, rows->next()) {
     if (is_history_deletion(*rows)) {
       queue_deletion(history_time(rows->key()), rows->key());
     }
   }
+  load_from_ = rows->valid() ? std::optional(std::string(rows->key())) : std::nullopt;
   return rows->status();
 }
 
 Status ValueHistory::expire(Timestamp horizon) {
-  if (deletions_.empty() && queued_before_ < horizon) {
-    WEIR_TRY(load_deletions());
+  if (!load_from_.has_value() && deletions_.empty() && queued_before_ < horizon) {
+    queued_before_ = INT64_MAX;
+    load_from_.emplace();
+  }
+  if (load_from_.has_value()) {
+    WEIR_TRY(load_deletions(*std::exchange(load_from_, std::nullopt)));
   }
   while (!deletions_.empty() && deletions_.begin()->first < horizon &&
          !store_.needs_early_commit()) {

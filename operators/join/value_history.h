@@ -35,11 +35,12 @@ class ValueHistory {
  private:
   static constexpr std::size_t kPutsPerSweep = 64;
   static constexpr std::size_t kRowsPerSweep = 3 * kPutsPerSweep;
+  static constexpr std::size_t kRowsPerLoad = 65'536;
   static constexpr std::size_t kQueuedDeletionsMax = 65'536;
 
   Status put_deletion(ByteView key, ExactTime time);
   void queue_deletion(Timestamp time, ByteView row_key);
-  Status load_deletions();
+  Status load_deletions(const std::string& from);
   Status sweep(Timestamp horizon);
   Status sweep_key(ByteView prefix, Timestamp horizon);
   Status sweep_rows(state::StoreIterator& rows, std::size_t rows_max, Timestamp horizon,
@@ -52,6 +53,7 @@ class ValueHistory {
   Timestamp expired_before_ = 0;                           // the horizon of the last expire()
   std::set<std::pair<Timestamp, std::string>> deletions_;  // with the prefixes of their keys
   Timestamp queued_before_ = 0;                            // all earlier deletions are queued
+  std::optional<std::string> load_from_;  // while a scan for deletions is under way
   std::string row_key_;
   std::string found_;
 };

@@ -25,13 +25,14 @@ Status OrphanedValues::sweep() {
     return {};
   }
   WEIR_TRY_ASSIGN(const auto found, values_.scan(*sweep_from_, std::nullopt));
-  for (std::optional<std::string> checked; found->valid(); found->next()) {
+  std::size_t rows = 0;
+  for (std::optional<std::string> checked; found->valid(); found->next(), ++rows) {
     ByteView rest = found->key();
     WEIR_TRY_ASSIGN(const NullableBytes key, take_element(rest));
     if (checked.has_value() && ByteView(*checked) == key.view_or_empty()) {
       continue;
     }
-    if (values_.needs_early_commit()) {
+    if (rows > kRowsPerSweep || values_.needs_early_commit()) {
       sweep_from_ = std::string(found->key());
       return {};
     }

@@ -4,6 +4,7 @@
 
 #include <weir/state/key_value_store.h>
 
+#include <cstddef>
 #include <optional>
 #include <string>
 
@@ -19,12 +20,14 @@ class OrphanedValues {
 
   // Call when the row is deleted.
   Status delete_of(ByteView row_key, Timestamp timestamp);
-  // Deletes those that version 0.6 or a crash has left, in one pass over the store. It stops when
-  // the store needs a commit, and the next call continues.
+  // Deletes those that version 0.6 or a crash has left, in one pass over the store. It stops after
+  // kRowsPerSweep rows or when the store needs a commit, and the next call continues.
   Status sweep();
   bool has_changes() const { return !values_.scope_empty(); }
 
  private:
+  static constexpr std::size_t kRowsPerSweep = 65'536;
+
   Result<bool> has_row(ByteView key);
 
   state::KeyValueStore& rows_;

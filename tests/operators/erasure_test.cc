@@ -367,7 +367,7 @@ TEST(Erasure, ReachesDistinctValuesThatAnEarlierVersionHasLeft) {
              ByteView("\0\0\0\0\0\0\0\1", 8), kFirst);
   world.send("in", "bob", ByteView("milk"), kFirst + 1);
   ASSERT_TRUE(succeeds(world.run(expiring_columns)));
-  EXPECT_THAT(world.visible("demo-s-changelog").back(), HasSubstr(R"("values":1,)"));
+  EXPECT_THAT(world.visible("demo-s-changelog").back(), HasSubstr(R"("values":1})"));
   ASSERT_TRUE(succeeds(world.erase().status()));
   EXPECT_THAT(world.traces(), IsEmpty());
 }
