@@ -2,13 +2,11 @@
 
 #include <weir/operators/internal/column_list.h>
 #include <weir/operators/internal/column_values.h>
-#include <weir/operators/internal/decimal_sum.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <atomic>
 #include <bit>
@@ -20,9 +18,6 @@ namespace {
 
 constexpr std::size_t kStateSizeBytes = sizeof(std::uint32_t);
 constexpr std::size_t kOrderStateBytes = sizeof(Timestamp) + sizeof(std::int32_t);
-// Plus the number of a sum, it begins the rest of that sum. The state of a column never does.
-constexpr std::uint32_t kRestMark = 0x7FF1'0000;
-constexpr std::size_t kRestHeadBytes = sizeof(kRestMark) + sizeof(double);
 
 [[noreturn]] void refuse_column(const std::string& message) {
   throw_returned(Error(Errc::kInvalidRecord, message));
@@ -45,21 +40,6 @@ ByteView take_state(const StateColumn& column, ByteView& states) {
   return state;
 }
 
-// Like take_state(), but leaves damage for it to report.
-ByteView skip_state(ByteView& states) {
-  if (states.size() < kStateSizeBytes) {
-    states = {};
-    return {};
-  }
-  const ByteView state = states.substr(kStateSizeBytes, load_be<std::uint32_t>(states.data()));
-  states.remove_prefix(kStateSizeBytes + state.size());
-  return state;
-}
-
-double load_double(const char* bytes) {
-  return std::bit_cast<double>(load_be<std::uint64_t>(bytes));
-}
-
 // Returns where the state begins.
 std::size_t begin_state(std::string& out) {
   out.append(kStateSizeBytes, '\0');
@@ -77,7 +57,7 @@ std::array<double, N> read_moments(const StateColumn& column, ByteView state) {
     throw_invalid_state(column);
   }
   for (std::size_t i = 0; i < state.size() / sizeof(double); ++i) {
-    numbers[i] = load_double(state.data() + (i * sizeof(double)));
+    numbers[i] = std::bit_cast<double>(load_be<std::uint64_t>(state.data() + (i * sizeof(double))));
   }
   return numbers;
 }
@@ -92,12 +72,12 @@ void append_moments(const StateColumn& column, std::initializer_list<double> num
   }
 }
 
-MergedState merge_means(const StateColumn& column, ByteView state, ByteView other, SumRests& rests,
+MergedState merge_means(const StateColumn& column, ByteView state, ByteView other,
                         std::string& out) {
   const auto [sum, weight] = read_moments<2>(column, state);
   const auto [other_sum, other_weight] = read_moments<2>(column, other);
-  const double values = rests.add(2 * column.number, sum, other_sum, column.name);
-  double total = rests.add((2 * column.number) + 1, weight, other_weight, column.name);
+  const double values = decimal_sum(sum, other_sum, column.name);
+  double total = decimal_sum(weight, other_weight, column.name);
   // Weights that cancel can leave a rounding error, and a division by that has any result.
   if (std::abs(total) < std::abs(weight) * 0x1p-40 && total != std::trunc(total)) {
     total = 0;
@@ -176,10 +156,10 @@ MergedState merge_orders(const StateColumn& column, ByteView state, ByteView oth
 }
 
 MergedState merge_present(const StateColumn& column, ByteView state, ByteView other,
-                          SumRests& rests, std::string& out) {
+                          std::string& out) {
   switch (column.statistic) {
     case Statistic::kMean:
-      return merge_means(column, state, other, rests, out);
+      return merge_means(column, state, other, out);
     case Statistic::kStddev:
       return merge_deviations(column, state, other, out);
     case Statistic::kQuantile:
@@ -223,59 +203,6 @@ void append_present(const StateColumn& column, const ColumnSample& sample, Recor
 
 }  // namespace
 
-void SumRests::begin(ByteView states, ByteView others, std::size_t columns) {
-  for (std::size_t i = 0; i < columns; ++i) {
-    skip_state(states);
-    skip_state(others);
-  }
-  own_ = states;
-  others_ = others;
-  merged_.clear();
-}
-
-void SumRests::read(ByteView rests, std::size_t sum, double total) {
-  while (!rests.empty()) {
-    const ByteView rest = skip_state(rests);
-    if (rest.size() > kRestHeadBytes && load_be<std::uint32_t>(rest.data()) == kRestMark + sum &&
-        load_double(rest.data() + sizeof(kRestMark)) == total) {
-      for (std::size_t at = kRestHeadBytes; at + sizeof(double) <= rest.size();
-           at += sizeof(double)) {
-        parts_.push_back(load_double(rest.data() + at));
-      }
-      return;
-    }
-  }
-}
-
-void SumRests::write(std::size_t sum, double total) {
-  const std::size_t start = begin_state(merged_);
-  merged_.append(sizeof(kRestMark), '\0');
-  store_be(merged_.data() + start, static_cast<std::uint32_t>(kRestMark + sum));
-  Serde<double>::write(total, merged_);
-  for (const double part : parts_) {
-    Serde<double>::write(part, merged_);
-  }
-  end_state(start, merged_);
-}
-
-template <class T>
-T SumRests::add(std::size_t sum, T total, T other, const std::string& column) {
-  parts_.clear();
-  read(own_, sum, static_cast<double>(total));
-  read(others_, sum, static_cast<double>(other));
-  const T result = exact_sum(total, other, parts_);
-  if (!std::isfinite(result) && std::isfinite(total)) [[unlikely]] {
-    throw_column_overflow(column);
-  }
-  if (!parts_.empty()) {
-    write(sum, static_cast<double>(result));
-  }
-  return result;
-}
-
-template double SumRests::add(std::size_t, double, double, const std::string&);
-template float SumRests::add(std::size_t, float, float, const std::string&);
-
 void append_state(const StateColumn& column, const std::optional<ColumnSample>& sample,
                   RecordOrder order, std::string& out) {
   const std::size_t begin = begin_state(out);
@@ -286,13 +213,12 @@ void append_state(const StateColumn& column, const std::optional<ColumnSample>& 
 }
 
 MergedState merge_state(const StateColumn& column, ByteView& states, ByteView& others,
-                        SumRests& rests, std::string& out) {
+                        std::string& out) {
   const ByteView state = take_state(column, states);
   const ByteView other = take_state(column, others);
   const std::size_t begin = begin_state(out);
-  const MergedState merged = state.empty() && other.empty()
-                                 ? MergedState()
-                                 : merge_present(column, state, other, rests, out);
+  const MergedState merged =
+      state.empty() && other.empty() ? MergedState() : merge_present(column, state, other, out);
   end_state(begin, out);
   return merged;
 }

@@ -86,7 +86,7 @@ Handle plan_columns(const GroupInput& input, StoreDeclaration store, const Colum
   if (windows == nullptr && !columns.depends_on_order) {
     plan.ignore_order(node);
   }
-  if (columns.has_states || columns.has_rests) {
+  if (columns.has_states) {
     add_states_store(plan, node, store);
   }
   if (columns.distinct_counts > 0) {

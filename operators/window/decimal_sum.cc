@@ -1,4 +1,5 @@
 #include <weir/operators/internal/decimal_sum.h>
+#include <weir/runtime/logger.h>
 
 #include <algorithm>
 #include <array>
@@ -7,6 +8,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -45,71 +47,46 @@ std::optional<ScaledPair> as_decimals(double a, double b) {
   return are_decimals ? std::optional(pair) : std::nullopt;
 }
 
-// Shewchuk's Grow-Expansion. The first `size` parts ascend in magnitude, and their bits do not
-// overlap. Adds `value` to them without rounding, and returns their number, which can grow by one.
-std::size_t add_part(double value, std::vector<double>& parts, std::size_t size) {
-  std::size_t kept = 0;
-  for (std::size_t i = 0; i < size; ++i) {
-    const double sum = value + parts[i];
-    const double taken = sum - value;
-    const double error = (value - (sum - taken)) + (parts[i] - taken);
-    if (error != 0) {
-      parts[kept++] = error;
-    }
-    value = sum;
+// Each thread reports a column once in a row.
+[[gnu::cold]] void warn_of_rounding(std::string_view column, long double larger,
+                                    long double smaller) {
+  thread_local const char* reported = nullptr;
+  if (std::exchange(reported, column.data()) != column.data()) {
+    WEIR_WARN(
+        "{} has too few digits to add {} to {}, so its result is rounded; use weir::Decimal, or a "
+        "double instead of a float",
+        column, static_cast<double>(smaller), static_cast<double>(larger));
   }
-  if (value != 0) {
-    parts[kept++] = value;
-  }
-  return kept;
 }
 
-// The nearest double to the sum of such parts.
-double rounded_sum(const std::vector<double>& parts, std::size_t size) {
-  double sum = 0;
-  double error = 0;
-  while (size > 0 && error == 0) {
-    const double larger = sum;
-    sum = larger + parts[--size];
-    error = parts[size] - (sum - larger);
-  }
-  // If the error is half a step, the lower parts break the tie.
-  const double beyond = sum + (2 * error);
-  const bool is_beyond =
-      size > 0 && (error < 0) == (parts[size - 1] < 0) && beyond - sum == 2 * error;
-  return is_beyond ? beyond : sum;
-}
-
+// Quotients and other such values lose their last digits in any sum.
 template <class T>
-T sum_with_rests(T a, T b, std::vector<double>& parts) {
-  if (parts.empty()) [[likely]] {
-    if (const auto pair = as_decimals<T>(static_cast<double>(a), static_cast<double>(b))) {
-      return static_cast<T>((pair->a + pair->b) / pair->scale);
-    }
-    if (const T sum = a + b; sum - a == b && sum - b == a) {
-      return sum;
-    }
+T checked_sum(T a, T b, std::string_view column) {
+  constexpr T kLossMax = sizeof(T) == sizeof(float) ? T{1} / 1'000 : T{1} / 1'000'000;
+  const auto [larger, smaller] = std::abs(a) < std::abs(b) ? std::pair(b, a) : std::pair(a, b);
+  const T sum = larger + smaller;
+  if (std::abs(smaller - (sum - larger)) > std::abs(smaller) * kLossMax && std::isfinite(sum))
+      [[unlikely]] {
+    warn_of_rounding(column, static_cast<long double>(larger), static_cast<long double>(smaller));
   }
-  parts.push_back(static_cast<double>(a));
-  parts.push_back(static_cast<double>(b));
-  std::size_t size = 0;
-  for (const double part : parts) {  // it overwrites only those that were added
-    size = add_part(part, parts, size);
-  }
-  const auto sum = static_cast<T>(rounded_sum(parts, size));
-  parts.push_back(0);
-  parts.resize(std::isfinite(sum) ? add_part(-static_cast<double>(sum), parts, size) : 0);
   return sum;
 }
 
 }  // namespace
 
-double exact_sum(double a, double b, std::vector<double>& rests) {
-  return sum_with_rests(a, b, rests);
+long double decimal_sum(long double a, long double b, std::string_view column) {
+  return checked_sum(a, b, column);
 }
 
-float exact_sum(float a, float b, std::vector<double>& rests) {
-  return sum_with_rests(a, b, rests);
+double decimal_sum(double a, double b, std::string_view column) {
+  const std::optional<ScaledPair> pair = as_decimals<double>(a, b);
+  return pair ? (pair->a + pair->b) / pair->scale : checked_sum(a, b, column);
+}
+
+float decimal_sum(float a, float b, std::string_view column) {
+  const std::optional<ScaledPair> pair =
+      as_decimals<float>(static_cast<double>(a), static_cast<double>(b));
+  return pair ? static_cast<float>((pair->a + pair->b) / pair->scale) : checked_sum(a, b, column);
 }
 
 double decimal_quotient(double a, double b) {

@@ -1,7 +1,5 @@
-#include "operators/plan/plan.h"
 #include "operators/task/store_bounds.h"
 
-#include <weir/operators/internal/column_list.h>
 #include <weir/operators/internal/row_states.h>
 #include <weir/operators/internal/store_cache.h>
 #include <weir/state/timed_store.h>
@@ -16,12 +14,8 @@ namespace {
 // The second store has the keys and the schema of the first, so their rows expire together.
 class StoredRowStates final : public RowStates {
  public:
-  StoredRowStates(Wiring& wiring, StoreCache& rows, state::KeyValueStore& store,
-                  const ColumnSummary* columns)
-      : task_(wiring.task()),
-        bounds_(store_bounds_of(wiring)),
-        store_(store),
-        is_sparse_(columns != nullptr && !columns->has_states) {
+  StoredRowStates(Wiring& wiring, StoreCache& rows, state::KeyValueStore& store)
+      : task_(wiring.task()), bounds_(store_bounds_of(wiring)), store_(store) {
     if (store_.options().schema.is_timed()) {
       windows_.emplace(store_);
       return;
@@ -33,18 +27,18 @@ class StoredRowStates final : public RowStates {
     });
   }
 
-  bool has(ByteView row_key) override { return is_sparse_ || !find(row_key).is_null(); }
+  bool has(ByteView row_key) override { return !find(row_key).is_null(); }
 
   ByteView get(ByteView row_key) override {
     const NullableBytes states = find(row_key);
-    if (states.is_null() && !is_sparse_) [[unlikely]] {
+    if (states.is_null()) [[unlikely]] {
       task_.fail(Error(Errc::kCorrupt,
                        fmt::format("store '{}' lacks the state of a row, so its columns would be "
                                    "wrong; reset the application",
                                    store_.options().name)));
       throw_returned(task_.status().error());
     }
-    return states.view_or_empty();
+    return states.view();
   }
 
   void put(ByteView row_key, NullableBytes states, Timestamp timestamp) override {
@@ -69,12 +63,6 @@ class StoredRowStates final : public RowStates {
   Status write(ByteView row_key, NullableBytes states, Timestamp timestamp) {
     bounds_.make_room();  // one record may add many rows
     WEIR_TRY_ASSIGN(Store::Entry* const entry, store_.find_or_load(row_key, Store::hash(row_key)));
-    if (is_sparse_ && states.view_or_empty().empty()) {
-      if (Store::value(*entry).is_null()) {
-        return {};
-      }
-      states = NullableBytes();
-    }
     return windows_.has_value() ? windows_->put(entry, states, timestamp)
                                 : store_.put(entry, states, timestamp);
   }
@@ -97,7 +85,6 @@ class StoredRowStates final : public RowStates {
   TaskContext& task_;
   StoreBounds& bounds_;
   Store& store_;
-  const bool is_sparse_;  // the only states are rests of sums, and a row without any has no entry
   std::optional<state::TimedStore> windows_;
 };
 
@@ -109,8 +96,7 @@ std::unique_ptr<RowStates> make_row_states(const NodeSlot& slot, Wiring& wiring)
     return nullptr;
   }
   return std::make_unique<StoredRowStates>(wiring, wiring.store(slot.stores.front()),
-                                           wiring.store(name).store(),
-                                           slot.plan->store(slot.stores.front()).columns.get());
+                                           wiring.store(name).store());
 }
 
 }  // namespace weir::internal

@@ -2,7 +2,6 @@
 #include "tests/support/captured_log.h"
 #include "tests/support/size_of_run.h"
 
-#include <weir/operators/internal/decimal_sum.h>
 #include <weir/operators/testing/topology_test_driver.h>
 #include <weir/runtime/rng.h>
 #include <weir/state/aggregate_serde.h>
@@ -235,81 +234,34 @@ TEST(Columns, LeaveNoResidueOfValuesThatCancel) {
 
 TEST(DecimalSum, EqualsASumOfIntegers) {
   Rng rng(testing::seed_of_run());
-  std::vector<double> rests;
   for (const double unit : {1e1, 1e2, 1e5, 1e8, 1e12, 1024.0}) {
     std::int64_t exact = 0;
     double total = 0;
     for (int i = 0; i < testing::rounds(20'000, 500'000); ++i) {
       const std::int64_t step = rng.between(-1'000'000'000, 1'000'000'000) >> rng.below(30);
       exact += step;
-      total = internal::exact_sum(total, static_cast<double>(step) / unit, rests);
+      total = internal::decimal_sum(total, static_cast<double>(step) / unit);
       ASSERT_EQ(total, static_cast<double>(exact) / unit) << unit << " at " << i;
     }
   }
   float small = 0;
   for (int i = 0; i < 10'000; ++i) {
-    small = internal::exact_sum(small, 0.1F, rests);
+    small = internal::decimal_sum(small, 0.1F);
   }
   EXPECT_EQ(small, 1000.0F);
-  EXPECT_EQ(internal::exact_sum(1.0 / 3, 1e-300, rests), 1.0 / 3);
-  EXPECT_EQ(rests, std::vector<double>(1, 1e-300));
+  EXPECT_EQ(internal::decimal_sum(1.0 / 3, 1e-300), 1.0 / 3);
 }
 
-// The sums are those of Python's math.fsum. The driver commits after each record.
-TEST(Columns, LoseNoValueInASum) {
+TEST(Columns, WarnOfAValueThatIsLostInASum) {
   const auto sum = RowColumns().sum(&Row::real, &itself);
-  const auto all = sum.mean(&Row::first, &itself).sum(&Row::second, &itself);
-  for (const auto& [values, expected] : std::vector<std::pair<std::vector<double>, double>>{
-           {{1e16, 1, -1e16}, 1},
-           {{0.1, 1e15, -1e15}, 0.1},
-           {{1, 1e20, 1e40, 1e300, -1e40, -1e300, -1e20}, 1},
-           {{1e16, 1, 1e-16}, 10000000000000002.0},
-           {{1e16, 1, -1, -1e16, 5}, 5}}) {
-    EXPECT_EQ(row_of(sum, values).value().real, expected);
-    const Row row = row_of(all, values).value();
-    EXPECT_EQ(row.real, expected);
-    EXPECT_DOUBLE_EQ(row.first.value_or(0), expected / static_cast<double>(values.size()));
-    EXPECT_EQ(row.second, expected);
-  }
-  std::vector<double> rests;
-  EXPECT_EQ(internal::exact_sum(1e9F, 1.0F, rests), 1e9F);
-  EXPECT_EQ(internal::exact_sum(1e9F, -1e9F, rests), 1.0F);
-}
-
-// The sum of the letters, of which p is 1e16, m is -1e16, and any other is 1.
-Topology large_sums(bool is_combined) {
-  const auto columns = Columns<std::string, Row>().sum(&Row::real, [](const std::string& text) {
-    const double other = text == "m" ? -1e16 : 1.0;
-    return text == "p" ? 1e16 : other;
-  });
-  StreamBuilder builder;
-  const auto all =
-      builder.from(UpgradeWorld::kIn).group_by([](const std::string&) { return std::string("k"); });
-  (is_combined ? all.pre_aggregate().aggregate({"sums"}, columns)
-               : all.aggregate({"sums"}, columns))
-      .to_stream()
-      .map_values([](const Row& row) { return static_cast<std::int64_t>(row.real); })
-      .to(UpgradeWorld::kOut);
-  return std::move(builder).build();
-}
-
-TEST(Columns, KeepTheRestOfASumAcrossRestartsAndPartialRows) {
-  for (const bool is_combined : {false, true}) {
-    UpgradeWorld world;
-    world.send("pa");
-    world.run(large_sums(is_combined));
-    world.send("pamm");
-    EXPECT_EQ(world.run(large_sums(is_combined)), (Counts{{"k", 2}})) << is_combined;
-  }
-}
-
-TEST(Columns, StoreNothingForASumWithoutARest) {
-  Driver driver(topology_of(RowColumns().sum(&Row::real, &itself)));
-  constexpr KvStore<std::int64_t, Bytes> kStates{"rows-columns"};
-  for (const double value : {1e16, 1.0, -1e16}) {
-    ASSERT_TRUE(driver.pipe(kNumbers, kKey, value, 1).ok());
-    EXPECT_EQ(driver.get(kStates, kKey).has_value(), value == 1.0);
-  }
+  const auto mean = RowColumns().mean(&Row::real, &itself);
+  const testing::CapturedLog log;
+  EXPECT_DOUBLE_EQ(row_of(sum, {1.0 / 3, 1e6, 0.1, 2.0 / 3}).value().real, 1'000'001.1);
+  EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("too few digits")));
+  ASSERT_TRUE(row_of(sum, {1e16, 1, -1e16}).ok());
+  EXPECT_THAT(log.text(), HasSubstr("column 1 (sum) has too few digits to add 1 to 1e+16"));
+  ASSERT_TRUE(row_of(mean, {0.1, 1e15, -1e15}).ok());
+  EXPECT_THAT(log.text(), HasSubstr("column 1 (mean) has too few digits to add 0.1 to"));
 }
 
 TEST(Columns, TakeOnlyTheRecordsThatPassTheirFilter) {

@@ -9,7 +9,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cmath>
 #include <set>
 #include <sstream>
 
@@ -86,7 +85,7 @@ Long number_of(const Text& value) {
 Text key_of(const Text& value) {
   return value.substr(value.size() - 2, 1);
 }
-// Their sum needs more digits than a double has.
+// Their sum depends on the order of the additions.
 double huge(Long number) {
   return static_cast<double>(number + 1) * 1e20 / 7;
 }
@@ -125,18 +124,12 @@ Text expected_value(Function function, const Text& list) {
   std::istringstream in(list);
   Row row;
   Text key;
-  double low_bits = 0;  // apart from them, both sums are exact
   for (Long number = 0, time = 0; in >> number >> time >> key; ++row.count) {
     records.emplace_back(number, time);
     row.sum += number;
     row.max = std::max(row.max, number);
-    if (function == Function::kRoundedColumns) {
-      const double low = std::fmod(huge(number), 0x1p45);
-      row.rounded += huge(number) - low;
-      low_bits += low;
-    }
+    row.rounded += function == Function::kRoundedColumns ? huge(number) : 0;
   }
-  row.rounded += low_bits;
   if (function != Function::kTotals) {
     std::ranges::stable_sort(records, {}, &std::pair<Long, Long>::second);
     row.first = records.front().first;

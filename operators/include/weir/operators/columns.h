@@ -291,15 +291,10 @@ class Columns {
     const auto check = [](const auto& x, const std::string& column) {
       internal::require_finite(internal::present(x), column);
     };
-    Columns added = *this;
-    const std::string column = added.add_fold("sum", member, std::move(value_of), check);
-    if constexpr (internal::kHasRests<internal::PlainOf<TypeOf<Member>>>) {
-      added.merge_with_rests(member, column);
-    } else {
-      added.merge_by(member, [column](auto& total, const auto& x) {
-        internal::add_to_column(total, x, column);
-      });
-    }
+    Columns added = fold("sum", member, std::move(value_of), check,
+                         [](auto& total, const auto& x, const std::string& column) {
+                           internal::add_to_column(total, x, column);
+                         });
     if (!std::is_integral_v<internal::PlainOf<TypeOf<Member>>>) {
       added.list_.summary.depends_on_order = true;  // because of rounding
     }
@@ -321,63 +316,43 @@ class Columns {
         }
       }
     };
-    Columns added = *this;
-    added.add_fold(name, member, std::move(value_of), check);
-    added.merge_by(member, [is_better](auto& best, const auto& x) {
-      if (internal::replaces_extreme(x, best, is_better)) {
-        best = x;
-      }
-    });
+    Columns added = fold(name, member, std::move(value_of), check,
+                         [is_better](auto& best, const auto& x, const std::string& /*column*/) {
+                           if (internal::replaces_extreme(x, best, is_better)) {
+                             best = x;
+                           }
+                         });
     added.list_.summary.is_commutative &= internal::HasNoTies<internal::PlainOf<TypeOf<Member>>>;
     if (!internal::kIsOptional<TypeOf<Member>>) {
       added.list_.summary.need_values.push_back(list_.summary.members.size());
     }
     return added;
   }
-  // Returns the name of the column. One of the next two functions completes it.
-  template <class Member, class F, class Check>
-  std::string add_fold(std::string_view name, Member member, F value_of, Check check) {
+  template <class Member, class F, class Check, class Merge>
+  Columns fold(std::string_view name, Member member, F value_of, Check check, Merge merge) const {
     static_assert(std::is_member_object_pointer_v<Member>, "name the column as &Row::member");
-    std::string column = list_.summary.add(name);
-    list_.add_member(member);
-    list_.summary.may_refuse_record |=
+    Columns added = *this;
+    const std::string column = added.list_.summary.add(name);
+    added.list_.add_member(member);
+    added.list_.summary.may_refuse_record |=
         !std::is_member_object_pointer_v<F> ||
         !std::is_same_v<internal::PlainOf<TypeOf<Member>>,
                         internal::PlainOf<internal::Projected<F, V>>>;
-    list_.folds.push_back(
+    added.list_.folds.push_back(
         {[member, column, check, value_of = std::move(value_of)](const V& value, Row& row) mutable {
            internal::set_column(row.*member, internal::project(value_of, value), column);
            if (!internal::is_missing(row.*member)) {
              check(row.*member, column);
            }
          },
-         nullptr});
-    return column;
-  }
-  template <class Member, class Merge>
-  void merge_by(Member member, Merge merge) {
-    list_.folds.back().merge = [member, merge](Row& row, const Row& other) {
-      if (internal::is_missing(row.*member)) {
-        row.*member = other.*member;
-      } else if (!internal::is_missing(other.*member)) {
-        merge(internal::present(row.*member), internal::present(other.*member));
-      }
-    };
-  }
-  template <class Member>
-  void merge_with_rests(Member member, const std::string& column) {
-    using Number = internal::PlainOf<TypeOf<Member>>;
-    const std::size_t number = 2 * list_.summary.size;
-    const auto add = [member, column, number](Row& row, const Row& other,
-                                              internal::SumRests& rests) {
-      if (internal::is_missing(row.*member) && internal::is_missing(other.*member)) {
-        return;
-      }
-      row.*member = Number(rests.add(number, internal::summand_of(row.*member),
-                                     internal::summand_of(other.*member), column));
-    };
-    list_.summary.has_rests = true;
-    list_.float_sums.push_back({[member](Row& row) { row.*member = TypeOf<Member>(); }, add});
+         [member, column, merge](Row& row, const Row& other) {
+           if (internal::is_missing(row.*member)) {
+             row.*member = other.*member;
+           } else if (!internal::is_missing(other.*member)) {
+             merge(internal::present(row.*member), internal::present(other.*member), column);
+           }
+         }});
+    return added;
   }
 
   template <class T, class Owner, class F>

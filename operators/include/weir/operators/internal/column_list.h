@@ -72,7 +72,6 @@ struct ColumnSummary {
   bool has_quantiles = false;
   bool compares_times = false;
   bool has_states = false;
-  bool has_rests = false;  // of a sum (SumRests)
   bool has_invalid_quantile = false;
   std::string store;
   std::string key_layout;
@@ -107,11 +106,7 @@ struct ColumnList {
   };
   struct Fold {
     std::function<void(const V&, Row&)> set;
-    std::function<void(Row&, const Row&)> merge;  // null if a FloatSum does that
-  };
-  struct FloatSum {
-    std::function<void(Row&)> clear;
-    std::function<void(Row&, const Row& other, SumRests&)> add;
+    std::function<void(Row&, const Row&)> merge;
   };
 
   struct Stateful {
@@ -176,7 +171,6 @@ struct ColumnList {
 
   void add_stateful(Stateful added) {
     summary.has_states = true;
-    added.column.number = summary.size;
     const Statistic statistic = added.column.statistic;
     const bool is_quantile =
         statistic == Statistic::kQuantile || statistic == Statistic::kExactQuantile;
@@ -214,40 +208,24 @@ struct ColumnList {
     }
     return single;
   }
-  // Instead of merge() for a new row. merge_states() follows, and adds the floating-point sums.
-  void begin_row(std::optional<Row>& row, const Row& other) const {
-    row = other;
-    for (const FloatSum& sum : float_sums) {
-      sum.clear(*row);
-    }
-  }
-  // Merges the columns that have no state or rest and are no distinct counts.
+  // Merges the columns that have no state and are no distinct counts.
   void merge(Row& row, const Row& other) const {
     for (const Count& count : counts) {
       count_in(row, count) += count_in(other, count);
     }
     for (const Fold& fold : folds) {
-      if (fold.merge) {
-        fold.merge(row, other);
-      }
+      fold.merge(row, other);
     }
   }
-  // Sets the columns that have a state or rest. Returns the merged states, which are valid until the next
+  // Sets the columns that have a state. Returns the merged states, which are valid until the next
   // call and may be passed to it.
   ByteView merge_states(Row& row, ByteView states, const Row& other, ByteView others) {
-    if (stateful.empty() && float_sums.empty()) {
+    if (stateful.empty()) {
       return {};
-    }
-    rests.begin(states, others, stateful.size());
-    for (const FloatSum& sum : float_sums) {
-      sum.add(row, other, rests);
     }
     scratch.clear();
     for (const Stateful& one : stateful) {
-      one.set(row, other, merge_state(one.column, states, others, rests, scratch));
-    }
-    if (!rests.merged().empty()) {
-      scratch.append(rests.merged());
+      one.set(row, other, merge_state(one.column, states, others, scratch));
     }
     merged_states.swap(scratch);
     return merged_states;
@@ -286,13 +264,11 @@ struct ColumnList {
   std::vector<Distinct> distincts;
   std::vector<Count> distinct_counts;
   std::vector<Fold> folds;
-  std::vector<FloatSum> float_sums;
   std::vector<Stateful> stateful;
   std::vector<std::function<void(Row& to, const Row& from)>> copies;  // by column
   PartialRow<Row> single = {};
   std::string scratch;
   std::string merged_states;
-  SumRests rests;
 };
 
 }  // namespace weir::internal

@@ -76,7 +76,7 @@ class ColumnsAggregator {
                    std::optional<Row>& row, ByteView& states) {
     const bool is_first = !row.has_value();
     if (is_first) {
-      columns_.begin_row(row, partial.row);
+      row = partial.row;
     } else {
       columns_.merge(*row, partial.row);
     }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/decimal_sum.h>
 #include <weir/operators/internal/projection.h>
 #include <weir/state/decimal.h>
 
@@ -53,12 +54,6 @@ inline constexpr bool kIsFloatDuration = false;
 template <std::floating_point Rep, class Period>
 inline constexpr bool kIsFloatDuration<std::chrono::duration<Rep, Period>> = true;
 
-// Its sums have rests (SumRests).
-template <class T>
-inline constexpr bool kHasRests = std::is_same_v<T, double> || std::is_same_v<T, float>;
-template <class Rep, class Period>
-inline constexpr bool kHasRests<std::chrono::duration<Rep, Period>> = kHasRests<Rep>;
-
 template <class T>
 concept ExactNumber = std::is_integral_v<T> || kIsWholeDuration<T> || kIsDecimal<T>;
 
@@ -87,18 +82,6 @@ template <class T>
 auto& present(T& value) {
   if constexpr (kIsOptional<std::remove_const_t<T>>) {
     return *value;  // NOLINT(bugprone-unchecked-optional-access)
-  } else {
-    return value;
-  }
-}
-
-// The float or double in a member that kHasRests; zero if it is missing.
-template <class T>
-auto summand_of(const T& value) {
-  if constexpr (kIsOptional<T>) {
-    return summand_of(value.value_or(PlainOf<T>()));
-  } else if constexpr (kIsFloatDuration<T>) {
-    return value.count();
   } else {
     return value;
   }
@@ -154,7 +137,7 @@ void add_to_column(T& total, const T& value, [[maybe_unused]] const std::string&
     total = T(ticks);
   } else if constexpr (std::is_floating_point_v<T>) {
     const bool was_finite = std::isfinite(total) && std::isfinite(value);
-    total += value;
+    total = decimal_sum(total, value, column);
     if (was_finite && !std::isfinite(total)) [[unlikely]] {
       throw_column_overflow(column);
     }

@@ -26,7 +26,7 @@ class RowStates {
   virtual void retain_from(Timestamp time) = 0;
 };
 
-// Null if no column of the node has a state or a rest.
+// Null if no column of the node has a state.
 std::unique_ptr<RowStates> make_row_states(const NodeSlot& slot, Wiring& wiring);
 
 }  // namespace weir::internal
