@@ -272,6 +272,25 @@ std::optional<ColumnChange> compare_columns(const RecordedState& before, const R
   return change;
 }
 
+std::string unchecked_order_warning(const RecordedState& before, const RecordedState& after) {
+  if (!before.column_members.empty() || after.column_members.empty()) {
+    return {};
+  }
+  const RecordedColumns columns = recorded_columns(before);
+  for (const RecordedColumn& column : columns) {
+    // The other kinds keep everything in their members.
+    if ((column.has_state() || column.is_distinct()) &&
+        std::ranges::count(columns, column.kind, &RecordedColumn::kind) > 1) {
+      return fmt::format(
+          "the previous version of Weir did not record the members of the {} columns of store {}; "
+          "if this deployment changes their order, reset the application, or their values are "
+          "mixed",
+          column.kind, before.name);
+    }
+  }
+  return {};
+}
+
 std::string with_columns_of(const std::string& parameters, const std::string& other) {
   const std::string_view old = column_list_in(parameters);
   return old.empty() ? parameters

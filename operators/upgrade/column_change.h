@@ -59,6 +59,10 @@ struct ColumnConsent {
 std::optional<ColumnChange> compare_columns(const RecordedState& before, const RecordedState& after,
                                             ColumnConsent consent);
 
+// A warning if `before` has no members, and two of its columns could have changed places unnoticed.
+// Empty otherwise. Pure.
+std::string unchecked_order_warning(const RecordedState& before, const RecordedState& after);
+
 // The parameters of a store's schema with the columns of another's.
 std::string with_columns_of(const std::string& parameters, const std::string& other);
 

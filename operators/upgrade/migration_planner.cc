@@ -1,5 +1,6 @@
 #include "operators/upgrade/migration_planner.h"
 
+#include "operators/upgrade/column_change.h"
 #include "operators/upgrade/companion_stores.h"
 #include "operators/upgrade/emit_change.h"
 
@@ -256,6 +257,9 @@ Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
     }
     if (!emit.warning.empty()) {
       migration_.warnings.push_back(std::move(emit.warning));
+    }
+    if (std::string warning = unchecked_order_warning(before, after); !warning.empty()) {
+      migration_.warnings.push_back(std::move(warning));
     }
   }
   const std::int32_t partitions = state.partitions_before;

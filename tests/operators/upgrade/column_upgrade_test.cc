@@ -338,6 +338,23 @@ void forget_members(UpgradeWorld& world) {
   ASSERT_TRUE(world.memory.admin().delete_topic(internal::kPlansTopic).ok());
 }
 
+TEST(ColumnUpgrades, WarnOnceIfColumnsOfVersion05CouldHaveChangedPlaces) {
+  const auto warns = [](UpgradeWorld& world, std::string_view letters) {
+    const testing::CapturedLog log;
+    row_after(world, program(letters));
+    return log.text().find("did not record the members") != Text::npos;
+  };
+  for (const Text& letters : {Text("mt"), Text("dk"), Text("cm"), Text("pw")}) {
+    UpgradeWorld world;
+    send(world, {{10, 1000}});
+    EXPECT_FALSE(warns(world, letters));
+    forget_members(world);
+    const Text swapped(letters.rbegin(), letters.rend());
+    EXPECT_EQ(warns(world, swapped), letters == "mt" || letters == "dk") << letters;
+    EXPECT_FALSE(warns(world, swapped));
+  }
+}
+
 TEST(ColumnUpgrades, ContinueTheStoresOfVersion05) {
   UpgradeWorld world;
   Reference reference;
