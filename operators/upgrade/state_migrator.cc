@@ -5,6 +5,7 @@
 #include "operators/instances/peers.h"
 #include "operators/instances/tasks_topic.h"
 
+#include <weir/operators/internal/hidden_group.h>
 #include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/layout_compatibility.h>
@@ -218,14 +219,18 @@ Status StateMigrator::end_unlisted_transactions() {
   return check_no_open_transaction(log_.admin(), recorded_);
 }
 
-Result<std::optional<std::string>> StateMigrator::find_other_instance() const {
-  const std::string application = options_.application_id + "/";
-  const std::string own = application + directory_.process_id() + "/";
+std::vector<std::string> StateMigrator::recorded_groups() const {
   std::vector<std::string> groups{options_.application_id};
   for (const RecordedPlan::Lanes& lanes : recorded_.lanes) {
     groups.push_back(lanes.group);
   }
-  for (const std::string& name : groups) {
+  return groups;
+}
+
+Result<std::optional<std::string>> StateMigrator::find_other_instance() const {
+  const std::string application = options_.application_id + "/";
+  const std::string own = application + directory_.process_id() + "/";
+  for (const std::string& name : recorded_groups()) {
     const Result<GroupDescription> group = log_.admin().describe_group(name);
     if (!group.ok() &&
         (group.error().code() == Errc::kNotFound || group.error().code() == Errc::kUnsupported)) {
@@ -324,7 +329,10 @@ Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& nex
   if (lock == nullptr) {
     WEIR_TRY_ASSIGN(lock, lock_and_load());
   }
-  WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
+  WEIR_TRY_ASSIGN(std::optional<std::string> other, find_other_instance());
+  if (!other.has_value()) {
+    other = find_hidden_group(log_, recorded_groups());
+  }
   const Status is_readable = other.has_value() ? Status() : end_unlisted_transactions();
   // On a shared log, an instance may also have written its last records in the meantime.
   if (recorded_ != before || log_.is_shared()) {

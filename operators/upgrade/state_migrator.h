@@ -48,6 +48,7 @@ class StateMigrator {
   Status apply(const Migration& migration, RecordedPlan next, std::span<const TopicSpec> topics);
   // The client id of a group member in another instance.
   Result<std::optional<std::string>> find_other_instance() const;
+  std::vector<std::string> recorded_groups() const;
 
  private:
   Result<Migration> plan_migration(const Plan& plan, const RecordedPlan& next);

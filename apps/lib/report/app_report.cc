@@ -6,6 +6,7 @@
 #include "apps/lib/report/json_values.h"
 
 #include <weir/log/lag.h>
+#include <weir/operators/internal/hidden_group.h>
 #include <weir/operators/internal/plan_topics.h>
 
 #include <algorithm>
@@ -168,6 +169,9 @@ Result<std::optional<std::string>> remote_instances(const LogAccess& log,
     if (members) {
       return members;
     }
+  }
+  if (const auto hidden = weir::internal::find_hidden_group(*log.backend, groups_of_plan(plan))) {
+    return std::optional<std::string>("a member " + *hidden);
   }
   return std::optional<std::string>();
 }
