@@ -60,6 +60,12 @@ void WriteOrder::look_for_reader() {
   }
   find_reader_ = nullptr;
   if (!found.ok()) {
+    if (times_ == Times::kKnown) {
+      notices_->warn(fmt::format(
+          "cannot tell whether an application reads the topic ({}); one that is running can read "
+          "later records before earlier ones of another partition, so start it after the load",
+          found.error().message()));
+    }
     return;
   }
   const std::string application = found->value_or("");
@@ -84,6 +90,7 @@ void WriteOrder::look_for_reader() {
 
 Result<std::optional<std::string>> find_running_reader(Admin& admin, const std::string& topic) {
   WEIR_TRY_ASSIGN(std::vector<std::string> groups, admin.list_groups());
+  const bool has_more = groups.size() > kDescribedGroupsMax;
   groups.resize(std::min(groups.size(), kDescribedGroupsMax));
   for (const std::string& name : groups) {
     const Result<GroupDescription> group = admin.describe_group(name);
@@ -91,10 +98,23 @@ Result<std::optional<std::string>> find_running_reader(Admin& admin, const std::
       return std::optional<std::string>(name);
     }
     if (!group.ok() && is_retriable(group.error().code())) {
-      break;  // each further request could take as long
+      return group.error();  // each further request could take as long
     }
   }
+  if (has_more) {
+    return Error(Errc::kUnsupported,
+                 fmt::format("the log has more than {} groups", kDescribedGroupsMax));
+  }
   return std::optional<std::string>();
+}
+
+// A list omits the forbidden groups without an error, but a description fails.
+Status check_groups_are_visible(Admin& admin) {
+  const Result<GroupDescription> any = admin.describe_group("weir.any");
+  if (!any.ok() && any.error().code() == Errc::kUnauthorized) {
+    return Error(Errc::kUnauthorized, "this user may not describe all groups");
+  }
+  return {};
 }
 
 }  // namespace weir::cli

@@ -22,8 +22,8 @@ namespace weir::cli {
 // Threading: confined to its owner, which keeps the references alive.
 class WriteOrder {
  public:
-  // Returns the name of a running application, if any. After an error it is not called again,
-  // because a writer need not have the permission to describe groups.
+  // Returns the name of a running application, if any. An error causes a warning and ends the
+  // search, because a writer need not have the permission to describe groups.
   using FindReader = std::function<Result<std::optional<std::string>>()>;
   enum class Times : std::uint8_t { kKnown, kUnknown };  // without them, it can only warn
 
@@ -49,7 +49,9 @@ class WriteOrder {
   internal::ExactTime sent_time_;  // of the records that may not be stored yet
 };
 
-// A pipeline that runs and reads the topic. Bounds: it describes at most 200 groups.
+// A pipeline that runs and reads the topic. Errors: also if it is not among the first 200 groups.
 Result<std::optional<std::string>> find_running_reader(Admin& admin, const std::string& topic);
+// Errors: kUnauthorized if find_running_reader() can miss a pipeline for lack of a permission.
+Status check_groups_are_visible(Admin& admin);
 
 }  // namespace weir::cli

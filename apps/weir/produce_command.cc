@@ -192,10 +192,18 @@ class ProduceRun {
     }
     if (!order_.has_value() && backfill.spreads(record) &&
         (has_time || !is_pipe_ || totals_.records >= kLiveRecordsMax)) {
-      order_.emplace([this] { return find_running_reader(*admin_, options_.topic); },
+      order_.emplace([this] { return find_reader(); },
                      has_time ? WriteOrder::Times::kKnown : WriteOrder::Times::kUnknown, notices_);
     }
     return order_.has_value() ? order_->await_turn(*producer_, {record.timestamp}) : Status();
+  }
+
+  Result<std::optional<std::string>> find_reader() {
+    Result<std::optional<std::string>> reader = find_running_reader(*admin_, options_.topic);
+    if (reader.ok() && !reader->has_value() && options_.timestamp_field) {
+      WEIR_TRY(check_groups_are_visible(*admin_));
+    }
+    return reader;
   }
 
   void check_time(Timestamp time, std::uint64_t line) {

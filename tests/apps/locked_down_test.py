@@ -43,6 +43,13 @@ class NewApplications(OnAServer):
         self.count(team, b"tea\n")
         self.assertEqual(self.plans_in(self.own_topic), {"plan/" + self.app})
 
+    def test_produce_warns_if_it_may_not_look_for_them(self):
+        team = self.prepare((TOPIC, self.input, LITERAL, "All"))
+        pathlib.Path("in.csv").write_text("shop,at\na,2026-03-02T08:00:00Z\nb,2026-03-02T09:00:00Z\n", "utf-8")
+        for login, warnings in ((self.admin, 0), (team, 1)):
+            self.weir(*login, "produce", self.input, "in.csv", "--key-field", "shop", "--timestamp-field", "at")
+            self.assertEqual(self.stderr.count("cannot tell whether an application reads"), warnings, self.stderr)
+
     def test_a_topic_that_was_created_in_advance_is_used(self):
         self.prepare()
         self.weir(*self.admin, "topic", "create", self.own_topic)

@@ -30,6 +30,9 @@ void warn_of_future(const SortedInput& input, const AppOptions& options, cli::No
 // The group does not exist before the application's first start.
 Result<std::optional<std::string>> name_if_running(Admin& admin, const std::string& application) {
   const Result<GroupDescription> group = admin.describe_group(application);
+  if (!group.ok() && group.error().code() == Errc::kUnauthorized) {
+    return group.error();
+  }
   const bool is_running = group.ok() && !group->members.empty();
   return is_running ? std::optional<std::string>(application) : std::optional<std::string>();
 }
