@@ -1,6 +1,7 @@
 #include "apps/weir/registry_options.h"
 
 #include "apps/cli/properties_file.h"
+#include "apps/lib/registry/checked_registry.h"
 
 #include <weir/log/internal/remote_waits.h>
 #include <weir/registry/builtin_registry.h>
@@ -44,6 +45,9 @@ Result<SerdeEnvironment> open_registry(const RegistryOptions& options, Backend& 
     BuiltinRegistryOptions builtin{.creates_topic = false};
     builtin.timeout = std::max(builtin.timeout, log::api_timeout_of(log).value_or(Duration()));
     WEIR_TRY_ASSIGN(environment.schema_registry, open_builtin_registry(log, builtin));
+  } else {
+    environment.schema_registry = registry::with_topic_checks(environment.schema_registry, log,
+                                                              registry::RegistryKind::kExternal);
   }
   return environment;
 }

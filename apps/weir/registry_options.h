@@ -19,8 +19,8 @@ struct RegistryOptions {
 void add_registry_options(CLI::App& command, RegistryOptions& options);
 
 // The remote registry if the options name one, and otherwise the one built into `log`, which may be
-// read-only. The result's `settings` are those of the file that are not the client's. Only a
-// registration changes the log. Errors: kNotFound (the file), kInvalidConfig.
+// read-only. The result's `settings` are those of the file that are not the client's.
+// Errors: kNotFound (the file), kInvalidConfig.
 Result<SerdeEnvironment> open_registry(const RegistryOptions& options, Backend& log);
 
 // The same without a log. The registry is null if the options name no remote one.

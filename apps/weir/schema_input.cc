@@ -4,6 +4,8 @@
 #include "apps/lib/input/text/escape.h"
 #include "apps/weir/schema_commands.h"
 
+#include <weir/state/schemas/topic_aware_registry.h>
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -67,6 +69,7 @@ Result<SchemaInput::Field> SchemaInput::open_field(const SerdeEnvironment& envir
   if (std::from_chars(schema.data(), end, id).ptr == end) {
     WEIR_TRY_ASSIGN(const SchemaHandle found, environment.schema_registry->schema_by_id(id));
     field.definition = found->definition;
+    weir::internal::note_schema_id(*environment.schema_registry, topic, id);
     WEIR_TRY_ASSIGN(field.encoder,
                     RecordEncoder::create(*environment.schema_registry, *found, options));
     return field;

@@ -2,6 +2,7 @@
 #include "state/schemas/writer_schemas.h"
 
 #include <weir/state/schemas/record_converter.h>
+#include <weir/state/schemas/topic_aware_registry.h>
 
 namespace weir {
 
@@ -63,9 +64,11 @@ Result<RecordEncoder> RecordEncoder::for_topic(const SerdeEnvironment& environme
   WEIR_TRY_ASSIGN(const std::string subject, subjects.subject(record_name));
   if (!definition || settings.uses_latest_version) {
     WEIR_TRY_ASSIGN(const SchemaHandle latest, subjects.latest(subject));
+    internal::note_schema_id(registry, topic, latest->id);
     return create(registry, *latest, options);
   }
   WEIR_TRY_ASSIGN(const SchemaHandle enrolled, subjects.enroll(subject, *definition));
+  internal::note_schema_id(registry, topic, enrolled->id);
   return create(registry, {enrolled->id, enrolled->guid, subject, enrolled->version, *definition},
                 options);
 }

@@ -1,5 +1,7 @@
 #include "state/schemas/serde_cache.h"
 
+#include <weir/state/schemas/topic_aware_registry.h>
+
 #include <fmt/format.h>
 
 namespace weir::state {
@@ -17,9 +19,10 @@ SerdeCache::SerdeCache(const SerdeContext& context, const SerdeSettings& setting
       settings_(settings),
       format_(format),
       subjects_(*registry_, settings, context.topic, part_of(context)),
-      writers_(*registry_, part_of(context),
-               settings.subject_strategy == SubjectStrategy::kRecord ? std::string_view()
-                                                                     : context.topic) {}
+      writers_(*registry_, part_of(context), context.topic,
+               settings.subject_strategy == SubjectStrategy::kRecord
+                   ? WriterSchemas::Subjects::kAny
+                   : WriterSchemas::Subjects::kOfTopic) {}
 
 Status SerdeCache::create(SerdeContext& context, SchemaFormat format) {
   if (context.environment == nullptr || context.environment->schema_registry == nullptr) {
@@ -78,6 +81,7 @@ Result<const OutputSchema*> SerdeCache::add_output(const RegisteredSchema& schem
     }
     output.header = *header;
   }
+  weir::internal::note_schema_id(*registry_, subjects_.topic(), schema.id);
   if (outputs_.size() >= kOutputsMax) {
     outputs_.clear();
   }

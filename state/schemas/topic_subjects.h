@@ -16,6 +16,7 @@ class TopicSubjects {
                 RecordPart part)
       : registry_(registry), settings_(settings), topic_(topic), part_(part) {}
 
+  const std::string& topic() const { return topic_; }
   Result<std::string> subject(std::string_view record_name) const;
   // Registers the schema or, without auto.register.schemas, looks it up.
   Result<SchemaHandle> enroll(const std::string& subject, const SchemaDefinition& definition) const;

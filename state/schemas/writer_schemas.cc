@@ -1,6 +1,7 @@
 #include "state/schemas/writer_schemas.h"
 
 #include <weir/runtime/logger.h>
+#include <weir/state/schemas/topic_aware_registry.h>
 #include <weir/state/serde_context.h>
 
 #include <fmt/format.h>
@@ -84,6 +85,7 @@ Result<WriterSchemas::Entry*> WriterSchemas::add_entry(Known& known, const Schem
   entry.schema =
       std::make_shared<const WriterSchema>(WriterSchema{known.registered, known.parsed, indexes_});
   if (id.guid.is_zero()) {  // a GUID names the same schema in every registry
+    weir::internal::note_schema_id(registry_, topic_, id.number);
     warn_if_foreign(*entry.schema);
   }
   return &entry;
@@ -92,7 +94,8 @@ Result<WriterSchemas::Entry*> WriterSchemas::add_entry(Known& known, const Schem
 // The built-in registry always names a subject. Dead letters keep the ids of their own topics.
 void WriterSchemas::warn_if_foreign(const WriterSchema& schema) const {
   const RegisteredSchema& registered = *schema.registered;
-  if (topic_.empty() || topic_.ends_with(".dlq") || registered.subject.empty()) {
+  if (subjects_ == Subjects::kAny || topic_.empty() || topic_.ends_with(".dlq") ||
+      registered.subject.empty()) {
     return;
   }
   const std::array<std::string, 2> own = {

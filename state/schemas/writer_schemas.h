@@ -2,6 +2,7 @@
 
 #include "state/schemas/wire_format.h"
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -31,9 +32,12 @@ class WriterSchemas {
     ByteView bytes;
   };
 
-  // With a `topic`, it warns of an id that is not registered for that topic.
-  WriterSchemas(SchemaRegistry& registry, RecordPart part, std::string_view topic = {})
-      : registry_(registry), part_(part), topic_(topic) {}
+  enum class Subjects : std::uint8_t { kOfTopic, kAny };
+
+  // With a `topic`, it warns of ids that belong to another registry, or to other `subjects`.
+  WriterSchemas(SchemaRegistry& registry, RecordPart part, std::string_view topic = {},
+                Subjects subjects = Subjects::kOfTopic)
+      : registry_(registry), part_(part), topic_(topic), subjects_(subjects) {}
 
   // Errors: kCorrupt for a bad frame or an unknown id; kInvalidConfig for a schema
   //         that cannot be parsed; otherwise the registry's.
@@ -54,6 +58,7 @@ class WriterSchemas {
   SchemaRegistry& registry_;
   const RecordPart part_;
   std::string topic_;
+  Subjects subjects_;
   std::map<SchemaId, Known> known_;
   std::vector<std::int32_t> indexes_;  // of the current record
 };

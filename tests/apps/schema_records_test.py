@@ -50,6 +50,13 @@ class SchemaRecords(Case):
                 self.assertEqual(self.stderr.count("belongs to subject other"), warnings, self.stderr)
             self.weir("schema", "register", "orders-value", schema)
 
+    def test_a_new_subject_for_a_topic_that_has_schema_ids_is_reported(self):
+        self.weir("produce", "orders", "--input-format", "json",
+                  stdin=json.dumps({"value": {"hex": TEA_AVRO}}).encode())
+        for subject, warnings in (("orders-key", 0), ("other-value", 0), ("orders-value", 1), ("orders-value", 0)):
+            self.weir("schema", "register", subject, self.file("order.avsc", AVRO))
+            self.assertEqual(self.stderr.count("already has records with schema id 1"), warnings, self.stderr)
+
     def test_keys_headers_and_tombstones(self):
         self.produce_tea()
         self.weir("produce", "orders", "--key-schema", self.file("key.avsc", '"string"'), "--value-schema", "1",

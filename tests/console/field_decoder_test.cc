@@ -1,5 +1,6 @@
 #include "apps/lib/report/field_decoder.h"
 
+#include "apps/lib/registry/recorded_ids.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/record_writer.h"
 
@@ -97,6 +98,20 @@ TEST(FieldDecoder, DecodesRegisteredSchemasButNotNumbersThatResembleThem) {
       R"({"size":13,"format":"avro","text":"9007199254740993","truncated":false,"schemaId":1})");
   EXPECT_TRUE(decoder.contains(ByteView(bytes), {}, "740993"));
   EXPECT_EQ(*encode_with_schema(registry, "t", RecordPart::kValue, "9007199254740993"), bytes);
+}
+
+TEST(FieldDecoder, SaysThatTheIdsOfATopicBelongToAnotherRegistry) {
+  const testing::ManualClock clock;
+  testing::MemoryBackend memory(clock);
+  const auto builtin = *open_builtin_registry(memory);
+  ASSERT_TRUE(builtin->register_schema("t-value", {SchemaFormat::kAvro, R"("long")", {}}).ok());
+  ASSERT_TRUE(weir::registry::write_recorded_id(memory, "t", 1, 4711).ok());
+  FieldDecoder decoder("auto", builtin.get());
+  const std::string bytes = unhex("000000000102");
+  decoder.use_topic("t");
+  EXPECT_NE(decoder.decode(ByteView(bytes))->error.find("schema.registry.url"), std::string::npos);
+  decoder.use_topic("other");
+  EXPECT_EQ(decoder.decode(ByteView(bytes))->error, "");
 }
 
 TEST(EncodeField, ReadsDigitsAsANumber) {

@@ -1,10 +1,15 @@
+#include "apps/lib/registry/checked_registry.h"
 #include "apps/lib/registry/log_registry.h"
+#include "apps/lib/registry/recorded_ids.h"
+#include "tests/schemas/fake_registry.h"
+#include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
 #include <weir/log/embedded_log.h>
 #include <weir/registry/open_schema_registry.h>
 #include <weir/runtime/testing/memory_backend.h>
 #include <weir/runtime/testing/memory_file_system.h>
+#include <weir/state/schemas/record_converter.h>
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -320,6 +325,61 @@ TEST_F(BuiltinRegistry, DoesNotWriteToATopicWithRetention) {
                   .ok());
   EXPECT_THAT(own.register_schema("a", avro("A")).error().message(),
               HasSubstr("cleanup.policy=compact"));
+}
+
+// Topic t has records with the fields (a, b) and id 1 of an external registry.
+class ForgottenRegistry : public BuiltinRegistry {
+ public:
+  ForgottenRegistry() { EXPECT_TRUE(memory.admin().create_topic({"t", 1, {}}).ok()); }
+
+  std::shared_ptr<SchemaRegistry> external(const SchemaDefinition& schema) {
+    const auto fake = std::make_shared<testing::FakeRegistry>();
+    fake->add("t-value", schema);
+    return registry::with_topic_checks(fake, memory, registry::RegistryKind::kExternal);
+  }
+  static bool reader_warns(const std::shared_ptr<SchemaRegistry>& schemas,
+                           std::string_view topic = "t") {
+    const testing::CapturedLog logged;
+    RecordDecoder decoder(*schemas, RecordPart::kValue, topic);
+    std::string json;
+    EXPECT_TRUE(decoder.to_json(ByteView("\0\0\0\0\1\2\4", 7), {}, json).ok());
+    return logged.text().find("another schema registry") != std::string::npos;
+  }
+  static bool writer_warns(const std::shared_ptr<SchemaRegistry>& schemas,
+                           const SchemaDefinition& schema) {
+    const testing::CapturedLog logged;
+    const SerdeEnvironment environment{schemas, {}};
+    EXPECT_TRUE(RecordEncoder::for_topic(environment, "t", schema, RecordEncoder::Options()).ok());
+    return logged.text().find("another schema registry") != std::string::npos;
+  }
+
+  const SchemaDefinition right =
+      avro("R", R"({"name":"a","type":"int"},{"name":"b","type":"int"})");
+  const SchemaDefinition swapped =
+      avro("R", R"({"name":"b","type":"int"},{"name":"a","type":"int"})");
+};
+
+TEST_F(ForgottenRegistry, IsReportedAfterAReaderHasUsedIt) {
+  ASSERT_EQ(own.register_schema("t-value", swapped).value()->id, 1);
+  EXPECT_FALSE(reader_warns(external(right)));
+  EXPECT_TRUE(reader_warns(open_builtin_registry(memory).value()));
+  EXPECT_TRUE(reader_warns(open_builtin_registry(memory).value(), "t.dlq"));
+  EXPECT_TRUE(reader_warns(external(swapped)));
+  EXPECT_FALSE(reader_warns(external(right)));
+  EXPECT_FALSE(reader_warns(open_builtin_registry(memory).value(), "other"));
+  ASSERT_TRUE(succeeds(memory.admin().delete_topic(registry::kSchemaIdsTopic)));
+  EXPECT_FALSE(reader_warns(open_builtin_registry(memory).value()));
+}
+
+TEST_F(ForgottenRegistry, IsReportedAfterAWriterHasUsedIt) {
+  EXPECT_FALSE(writer_warns(external(right), right));
+  EXPECT_TRUE(writer_warns(open_builtin_registry(memory).value(), swapped));
+}
+
+TEST_F(ForgottenRegistry, IsNotReportedIfItWasTheBuiltinOneBehindAUrl) {
+  ASSERT_EQ(own.register_schema("t-value", right).value()->id, 1);
+  EXPECT_FALSE(reader_warns(external(right)));
+  EXPECT_FALSE(reader_warns(open_builtin_registry(memory).value()));
 }
 
 TEST_F(BuiltinRegistry, AUrlSelectsTheRemoteRegistry) {

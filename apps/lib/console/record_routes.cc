@@ -81,6 +81,7 @@ Result<report::RecordFormats> requested_formats(const Request& request) {
         [&] { return std::make_shared<report::OutputTypeCache>(log_access_of(request)); });
     formats.recorded = types.type_of(request.path("topic"));
   }
+  formats.topic = request.path("topic");
   return formats;
 }
 

@@ -1,6 +1,7 @@
 #include "apps/lib/main/trial_registry.h"
 
 #include <weir/runtime/thread_annotations.h>
+#include <weir/state/schemas/topic_aware_registry.h>
 
 #include <algorithm>
 #include <cstring>
@@ -10,7 +11,7 @@
 namespace weir::main_program {
 namespace {
 
-class TrialRegistry final : public SchemaRegistry {
+class TrialRegistry final : public weir::internal::TopicAwareRegistry {
  public:
   explicit TrialRegistry(std::shared_ptr<SchemaRegistry> real) : real_(std::move(real)) {}
 
@@ -61,6 +62,11 @@ class TrialRegistry final : public SchemaRegistry {
   Result<std::string> compatibility_level(std::string_view subject) override {
     return real_->compatibility_level(subject);
   }
+  std::string find_mismatch(std::string_view topic) override {
+    return weir::internal::find_registry_mismatch(*real_, topic);
+  }
+  // A trial records nothing in the log.
+  void note_id(std::string_view topic, std::int32_t /*id*/) override { find_mismatch(topic); }
 
  private:
   SchemaHandle find(const std::function<bool(const RegisteredSchema&)>& matches) {

@@ -1,5 +1,7 @@
 #include "apps/lib/registry/log_registry.h"
 
+#include "apps/lib/registry/recorded_ids.h"
+
 #include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
@@ -167,8 +169,10 @@ Result<SchemaHandle> LogRegistry::schema_version(std::string_view subject, std::
 Result<LogRegistry::Registration> LogRegistry::try_register(std::string_view subject,
                                                             const SchemaDefinition& definition) {
   Registration outcome;
+  bool is_new_subject = false;
   WEIR_TRY(update([&](const Catalog& catalog) -> Result<std::optional<Change>> {
     outcome = {};
+    is_new_subject = false;
     WEIR_TRY_ASSIGN(const Candidate candidate, catalog.validate(definition));
     if (const auto equal = catalog.find_equal(subject, candidate, Deleted::kExcluded); equal.ok()) {
       outcome.schema = *equal;
@@ -183,8 +187,12 @@ Result<LogRegistry::Registration> LogRegistry::try_register(std::string_view sub
       return std::optional<Change>();
     }
     WEIR_TRY_ASSIGN(outcome.schema, catalog.next_version(subject, candidate, topic_.numbering()));
+    is_new_subject = outcome.schema->version == 1;
     return std::optional<Change>(outcome.schema);
   }));
+  if (is_new_subject) {
+    warn_of_earlier_ids(log_, subject);
+  }
   return outcome;
 }
 

@@ -26,7 +26,7 @@ class LogRegistry final : public SchemaRegistry {
 
   // Does not touch the log.
   LogRegistry(Backend& log, const BuiltinRegistryOptions& options)
-      : options_(options), is_log_shared_(log.is_shared()), topic_(log) {}
+      : options_(options), log_(log), is_log_shared_(log.is_shared()), topic_(log) {}
 
   // Reads the topic. Errors: kInvalidConfig only, for a topic that cannot be used.
   Status check_topic();
@@ -70,6 +70,7 @@ class LogRegistry final : public SchemaRegistry {
   Status take_turn(bool is_read, const std::function<Status(MonotonicTime deadline)>& work);
 
   const BuiltinRegistryOptions options_;
+  Backend& log_;
   const bool is_log_shared_;
   SchemasTopic topic_;  // belongs to the caller whose turn it is
 

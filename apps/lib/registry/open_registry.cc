@@ -1,3 +1,4 @@
+#include "apps/lib/registry/checked_registry.h"
 #include "apps/lib/registry/log_registry.h"
 
 #include <weir/registry/open_schema_registry.h>
@@ -12,7 +13,7 @@ Result<std::shared_ptr<SchemaRegistry>> open_builtin_registry(
   if (options.creates_topic) {
     WEIR_TRY(opened->check_topic());
   }
-  return std::shared_ptr<SchemaRegistry>(opened);
+  return registry::with_topic_checks(opened, log, registry::RegistryKind::kBuiltin);
 }
 
 Result<std::shared_ptr<SchemaRegistry>> open_schema_registry(
@@ -24,7 +25,8 @@ Result<std::shared_ptr<SchemaRegistry>> open_schema_registry(
                    "schema.registry.url is set, but this program has no registry client; link "
                    "weir::registry_client");
     }
-    return open_client(settings, system_clock());
+    WEIR_TRY_ASSIGN(const auto client, open_client(settings, system_clock()));
+    return registry::with_topic_checks(client, log, registry::RegistryKind::kExternal);
   }
   // After a misspelled URL setting, the built-in registry would give other schemas for the same ids.
   for (const auto& [name, value] : settings) {

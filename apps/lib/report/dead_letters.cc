@@ -105,6 +105,7 @@ class DeadLetterSummary {
     json["sourceTopic"] = letter.source ? Json(letter.source->topic) : Json();
     json["sourcePartition"] = letter.source ? Json(letter.source->partition.value()) : Json();
     json["sourceOffset"] = letter.source && offset >= 0 ? wide(offset) : Json();
+    values_.use_topic(letter.source ? letter.source->topic : std::string());
     json["value"] =
         field_json(values_.decode(letter.record.value, letter.record.headers, kLetterTextBytesMax));
     return json;

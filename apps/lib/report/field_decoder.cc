@@ -5,6 +5,7 @@
 #include <weir/runtime/endian.h>
 #include <weir/runtime/json_text.h>
 #include <weir/state/internal/type_layout.h>
+#include <weir/state/schemas/topic_aware_registry.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
@@ -197,6 +198,7 @@ Result<Field> FieldDecoder::decode_with_schema(ByteView bytes, HeadersView heade
   field.format = format == SchemaFormat::kAvro ? "avro" : field.format;
   if (registered.id > 0) {
     field.schema_id = registered.id;
+    field.error = weir::internal::find_registry_mismatch(*registry_, topic_);
   }
   if (!is_utf8(field.text)) {
     return Error(Errc::kCorrupt, "a string in the record is not UTF-8");

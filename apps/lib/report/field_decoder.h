@@ -35,7 +35,7 @@ struct Field {
   std::string text = {};
   bool is_truncated = false;
   std::optional<std::int32_t> schema_id = {};
-  std::string error = {};  // why the requested format was not used
+  std::string error = {};  // why the requested format was not used, or the text may be wrong
 };
 
 // Errors: kInvalidArgument, with the formats that a user can choose.
@@ -54,6 +54,8 @@ class FieldDecoder {
 
   // Makes `auto` decode by what an application recorded for these keys or values.
   void use_recorded_type(const internal::OutputType& type);
+  // Gives a field an error if the schema ids of this topic belong to another registry.
+  void use_topic(std::string_view topic) { topic_ = topic; }
 
   // nullopt for null. The text is cut to `bytes_max`, between two characters.
   std::optional<Field> decode(const NullableBytes& bytes, HeadersView headers = {},
@@ -79,6 +81,7 @@ class FieldDecoder {
   std::optional<internal::OutputKeys> windowed_keys_;  // `format_` then applies to the rest
   SchemaRegistry* registry_;
   RecordPart part_;
+  std::string topic_;
   std::optional<RecordDecoder> schemas_;
   std::map<std::int32_t, bool> is_registered_;  // by schema id
   std::size_t unregistered_ids_ = 0;

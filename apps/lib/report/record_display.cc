@@ -32,6 +32,8 @@ RecordDisplay::RecordDisplay(const RecordFormats& formats, SchemaRegistry* regis
       values_(formats.value, registry, RecordPart::kValue) {
   keys_.use_recorded_type(formats.recorded);
   values_.use_recorded_type(formats.recorded);
+  keys_.use_topic(formats.topic);
+  values_.use_topic(formats.topic);
 }
 
 bool RecordDisplay::contains(const RecordFilter& filter, const RecordView& record) {

@@ -19,6 +19,7 @@ struct RecordFormats {
   std::size_t field_bytes_max = kFieldBytesDefault;
   std::size_t headers_max = 100;
   internal::OutputType recorded = {};  // for a format that is "auto"
+  std::string topic = {};              // see FieldDecoder::use_topic()
 };
 
 // A record matches if it meets both conditions.
