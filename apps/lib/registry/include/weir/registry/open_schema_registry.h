@@ -23,7 +23,7 @@ constexpr RegistryClientFactory kLinkedRegistryClient = nullptr;
 }  // namespace internal
 
 /// Opens the remote registry if `settings` has `schema.registry.url`, and otherwise the one that is
-/// built into `log`.
+/// built into `log`. `log` must outlive every call of the registry.
 ///
 /// @code
 /// options.schema_registry = weir::open_schema_registry(*log, settings).value();
