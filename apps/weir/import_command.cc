@@ -157,6 +157,10 @@ void define_import_command(CommandLine& line) {
       ->type_name("URL");
   command.add_option("--publication", options.postgres.publication, "Publication of the tables")
       ->capture_default_str();
+  command
+      .add_option("--slot", options.postgres.slot,
+                  "Name of the replication slot (default: weir_NAME_ and a random part)")
+      ->type_name("NAME");
   CLI::Option* const follow =
       command.add_flag("-f,--follow", options.import.follow, "Import changes until interrupted");
   command

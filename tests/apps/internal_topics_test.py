@@ -89,7 +89,7 @@ class AdoptedTopics(support.Case):
         return json.loads(self.weir("topic", "describe", topic, "-o", "json"))["config"].get(name)
 
     def chat(self):
-        self.run_program("chat_sessions", "--quiet", "--sessions", "4", "--messages", "20", "--fail-rate", "0",
+        self.run_program("chat_sessions", "--sessions", "4", "--messages", "20", "--fail-rate", "0",
                          "--nonsense-rate", "0.5")
 
     def test_dead_letters_and_their_redrives_are_kept(self):

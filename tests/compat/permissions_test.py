@@ -7,6 +7,7 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import unittest
 
 import kafka
 import served
@@ -15,7 +16,9 @@ from cluster import Cluster
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("WEIR_TEST_DATA", str(ROOT / "tests/data"))
 sys.path.append(str(ROOT / "tests/apps"))
+sys.path.append(str(ROOT / "tests/export"))
 cases = importlib.import_module("locked_down_cases")
+postgres_server = importlib.import_module("postgres_server")
 
 
 class ClusterWithPolicy(Cluster):
@@ -58,6 +61,18 @@ class LockedDown(cases.LockedDownCase):
     def test_a_session_processor(self):
         self.assertRegex(self.check_session_processor(),
                          "refuses a setting.*-session-changelog.* message.timestamp.after.max.ms")
+
+    @unittest.skipUnless(postgres_server.find_programs(), postgres_server.MISSING)
+    def test_an_import_does_without_a_compaction_lag_and_corrects_a_consumers_topic(self):
+        server = postgres_server.Server("wal_level=logical", "fsync=off")
+        self.addCleanup(server.close)
+        server.sql("CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (LIKE t INCLUDING ALL);"
+                   "INSERT INTO t VALUES (1); CREATE PUBLICATION weir FOR TABLE t, u")
+        self.weir(*self.admin, "topic", "create", f"{self.app}.public.u")
+        self.weir(*self.admin, "import", self.app, "--from-postgres", f"host={server.folder} user=weir dbname=postgres")
+        self.assertIn(f"topic {self.app}.public.t lacks min.compaction.lag.ms", self.stderr)
+        self.assertIn(b'{"id":1}', self.weir(*self.admin, "consume", f"{self.app}.public.t"))
+        self.assertIn(b"cleanup.policy=compact", self.weir(*self.admin, "topic", "describe", f"{self.app}.public.u"))
 
     def test_a_setting_that_a_user_asks_for_is_not_dropped(self):
         self.assert_fails(2, "rules of this platform", arguments=(

@@ -189,6 +189,9 @@ class Marks(ImportCase):
     def test_a_chunk_is_read_again_if_a_policy_came_between_its_snapshot_and_its_lock(self):
         self.sql("CREATE ROLE reader LOGIN REPLICATION PASSWORD 'reader'; GRANT SELECT ON t TO reader;"
                  "ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY everything ON t USING (true)")
+        # On releases before May 2025, the copy would wait for the policy's transaction and not for its lock.
+        self.sql("""CREATE FUNCTION public.current_setting(text) RETURNS text LANGUAGE sql
+            RETURN CASE $1 WHEN 'server_version_num' THEN '180000' ELSE pg_catalog.current_setting($1) END""")
         process = self.start_import(connection="dbname=shop user=reader password=reader")
         self.in_gate("BEGIN; CREATE POLICY few ON t AS RESTRICTIVE USING (id > 3)")
         self.pass_mark(2)

@@ -233,6 +233,41 @@ class Secrets(ImportCase):
         self.assert_shows("id, s", "ALTER TABLE t RENAME secret TO s; UPDATE t SET n = 0;"
                                    "ALTER TABLE t RENAME s TO secret; ALTER TABLE t RENAME n TO s")
 
+    def test_a_granted_column_replaces_a_hidden_one_with_its_name_and_place(self):
+        self.add_table("visits", "n int, secret text")
+        self.sql("GRANT SELECT (id, n) ON t TO reader; GRANT SELECT (n) ON visits TO reader")
+        self.assert_shows("id, n", "")
+        self.sql("UPDATE t SET n = 0; DELETE FROM t WHERE id = 1; INSERT INTO visits VALUES (1, 'hunter2')")
+        for table in ("t", "visits"):
+            self.sql(f"ALTER TABLE {table} DROP secret, ADD secret text; GRANT SELECT (secret) ON {table} TO reader")
+        self.assertIn("delete topic shop.public.visits", self.run_import(connection=self.READER, code=2))
+        self.assertEqual(self.events("visits"), [])
+        self.weir("topic", "delete", "shop.public.visits")
+        self.assert_shows("id, n, secret", "")
+        self.assertEqual(self.rows("visits"), self.source_rows("visits"))
+
+    def test_a_replaced_column_stays_hidden_while_its_commit_waits_for_a_standby(self):
+        self.promote(self.own_server("synchronous_standby_names=absent", "synchronous_commit=local"))
+        self.sql("ALTER TABLE t DROP secret, ADD note text; GRANT SELECT (id, n, note) ON t TO reader")
+        self.assert_shows("id, n, note", "")
+        process = self.start(*self.command("weir", "import", "shop", "--from-postgres", self.READER, "--follow"))
+        self.start(*self.psql(), "-c", "SET synchronous_commit = on", "-c",
+                   "ALTER TABLE t DROP note, ADD note text; UPDATE t SET n = 1, note = 'hunter2'")
+        self.wait_while_running(process, lambda: "is copied again" in process.errors())
+        self.sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+        self.wait_while_running(process, lambda: self.rows() == self.source_rows("(SELECT id, n FROM t)"))
+        self.assertNotIn("hunter2", json.dumps(self.records("shop.public.t")))
+
+    def test_a_hidden_column_replaces_a_granted_one_while_the_import_runs(self):
+        self.sql("ALTER TABLE t DROP secret, ADD note text; GRANT SELECT (id, n, note) ON t TO reader")
+        self.assert_shows("id, n, note", "")
+        process = self.start(*self.command("weir", "import", "shop", "--from-postgres", self.READER, "--follow"))
+        self.sql("UPDATE t SET n = 0")
+        self.wait_for_rows(process)
+        self.sql("ALTER TABLE t DROP note, ADD note text; UPDATE t SET n = 1, note = 'hunter2'")
+        self.wait_while_running(process, lambda: self.rows() == self.source_rows("(SELECT id, n FROM t)"))
+        self.assertNotIn("hunter2", json.dumps(self.records("shop.public.t")))
+
     def test_column_grants_and_row_security(self):
         self.sql("GRANT SELECT (n) ON t TO reader; ALTER TABLE t ENABLE ROW LEVEL SECURITY;"
                  "CREATE POLICY few ON t USING (id > 3); CREATE POLICY nobody ON t USING (false)")

@@ -12,9 +12,10 @@ constexpr std::int32_t kKafkaSegmentBytesMin = 1 << 20;
 
 // The values that Weir chooses by itself, and that a topic keeps its records without. Other values
 // are a user's, who has asked for a limit.
-constexpr std::array<std::pair<const char*, std::string_view>, 3> kOptionalSettings{{
+constexpr std::array<std::pair<const char*, std::string_view>, 4> kOptionalSettings{{
     {"message.timestamp.after.max.ms", "9223372036854775807"},  // a refused record is an error
     {"segment.bytes", "52428800"},                              // repartition topics shrink later
+    {"segment.bytes", "4194304"},                               // positions are compacted later
     {"segment.ms", "3155760000000000"},                         // histories have more segments
 }};
 

@@ -69,6 +69,8 @@ constexpr Refusal kRefusals[] = {
     {"GSSAPI encryption", Errc::kInvalidConfig, kCheckSecurity},
     {"authentication method", Errc::kInvalidConfig, kCheckSecurity},
     {"requirepeer specifies", Errc::kInvalidConfig, kCheckSecurity},
+    {"session is read-only", Errc::kUnavailable,
+     "connect to the primary, and turn default_transaction_read_only off for the role"},
     {"invalid response to SSL negotiation", Errc::kInvalidConfig, kCheckAddress},
     {"expected authentication request", Errc::kInvalidConfig, kCheckAddress}};
 
@@ -251,12 +253,15 @@ Result<std::unique_ptr<Connection>> Connection::open(const std::string& paramete
   WEIR_TRY(check_parameters(parameters));
   WEIR_TRY_ASSIGN(std::unique_ptr<Connection> first,
                   connect(parameters, timeout, purpose, nullptr));
-  WEIR_TRY_ASSIGN(const Rows read_only, first->query("SHOW transaction_read_only"));
-  if (read_only.text(0, 0) == "off") {
+  // An import writes only logical messages, which a read-only transaction may.
+  const bool writes = purpose == Purpose::kExport;
+  WEIR_TRY_ASSIGN(const Rows is_unfit, first->query(writes ? "SHOW transaction_read_only"
+                                                           : "SELECT pg_is_in_recovery()"));
+  if (is_unfit.text(0, 0) == (writes ? "off" : "f")) {
     return first;
   }
   first.reset();
-  return connect(parameters, timeout, purpose, "read-write");
+  return connect(parameters, timeout, purpose, writes ? "read-write" : "primary");
 }
 
 Result<std::unique_ptr<Connection>> Connection::connect(const std::string& parameters,

@@ -44,7 +44,7 @@ class Connection {
  public:
   enum class Purpose : std::uint8_t { kExport, kImport, kReplication };
 
-  // Of several hosts, it chooses one that accepts writes.
+  // Of several hosts, an export chooses one that accepts writes, and an import a primary.
   static Result<std::unique_ptr<Connection>> open(const std::string& parameters, Duration timeout,
                                                   Purpose purpose = Purpose::kExport);
   int server_version() const { return PQserverVersion(get()) / 10'000; }

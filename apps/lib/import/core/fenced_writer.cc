@@ -1,25 +1,32 @@
 #include "apps/lib/import/core/fenced_writer.h"
 
 #include <weir/runtime/internal/partition_scanner.h>
+#include <weir/runtime/internal/topic_adoption.h>
 
 #include <fmt/format.h>
 
 namespace weir::importing {
 namespace {
 
+// A topic that has records may be another's, which compaction would damage.
 Status prepare_position_topic(Admin& admin, const std::string& name) {
-  Result<TopicDescription> topic = admin.describe_topic(name);
+  const TopicSpec spec{name, 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "4194304"}}};
+  const Result<TopicDescription> topic = admin.describe_topic(name);
   if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {
-    topic = admin.create_topic(
-        {name, 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "4194304"}}});
-    return !topic.ok() && topic.error().code() == Errc::kTopicExists ? Status() : topic.status();
+    return internal::create_or_adopt_topic(admin, spec, internal::Adoption::kRequire);
   }
   WEIR_TRY(topic.status());
-  if (topic->config["cleanup.policy"] != "compact") {
-    const Status readable = admin.topic_settings(name).status();
-    if (!readable.ok() && readable.error().code() == Errc::kUnauthorized) {
-      return {};  // without the DescribeConfigs permission, the policy is unknown
-    }
+  bool has_records = false;
+  for (std::int32_t p = 0; p < topic->partitions && !has_records; ++p) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets({name, PartitionId(p)}));
+    has_records = at.high_watermark > Offset(0);
+  }
+  if (!has_records) {
+    return internal::adopt_topic(admin, name, spec.config, internal::Adoption::kRequire);
+  }
+  WEIR_TRY_ASSIGN(const auto review,
+                  internal::SettingsReview::read(admin, name, internal::Adoption::kWarn));
+  if (review.actual().find("cleanup.policy").value_or("compact") != "compact") {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} cannot hold a position because it does not have "
                              "cleanup.policy=compact; alter it, or choose another name",
@@ -37,6 +44,7 @@ Result<std::optional<StoredPosition>> load_position(Backend& log, const Position
   WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(partition));
   const bool waits = open == OpenTransactions::kAwait;
   std::optional<StoredPosition> found;
+  const std::string amendment_key = place.amendment_key();
   Offset next = at.log_start;
   WEIR_TRY(Scanner(log, waits ? Scanner::Isolation::kSettled : Scanner::Isolation::kCommitted,
                    {.stall_max = std::chrono::seconds(90), .time_max = Duration::max()})
@@ -44,6 +52,8 @@ Result<std::optional<StoredPosition>> load_position(Backend& log, const Position
                      [&](const RecordView& record) {
                        if (record.key.view_or_empty() == place.key) {
                          found = {std::string(record.value.view_or_empty()), record.timestamp};
+                       } else if (found && record.key.view_or_empty() == amendment_key) {
+                         found->amendment = record.value.view_or_empty();
                        }
                        return true;
                      }));
@@ -74,9 +84,9 @@ Status FencedWriter::write(SinkTopic topic, PartitionId partition, const RecordR
   return failure_;
 }
 
-Status FencedWriter::commit(std::string_view position) {
+Status FencedWriter::commit_as(std::string_view key, std::string_view text) {
   if (failure_.ok()) {
-    failure_ = try_commit(position);
+    failure_ = try_commit(key, text);
   }
   return failure_;
 }
@@ -89,9 +99,9 @@ Status FencedWriter::send(SinkTopic topic, PartitionId partition, const RecordRe
   return sink_->send(topic, partition, {&record, 1});
 }
 
-Status FencedWriter::try_commit(std::string_view position) {
-  WEIR_TRY(send(positions_.handle, PartitionId(0),
-                {ByteView(place_.key), ByteView(position), kNoTimestamp, {}}));
+Status FencedWriter::try_commit(std::string_view key, std::string_view text) {
+  WEIR_TRY(
+      send(positions_.handle, PartitionId(0), {ByteView(key), ByteView(text), kNoTimestamp, {}}));
   WEIR_TRY_ASSIGN(const TransactionOutcome outcome, sink_->end(true));
   in_transaction_ = false;
   if (outcome == TransactionOutcome::kFenced) {

@@ -13,11 +13,14 @@ namespace weir::importing {
 struct PositionPlace {
   std::string topic;
   std::string key;
+
+  std::string amendment_key() const { return key + "/amendment"; }
 };
 
 struct StoredPosition {
   std::string text;
   Timestamp written_at = 0;
+  std::string amendment = {};  // the last one after it; empty if there is none
 };
 
 enum class OpenTransactions : std::uint8_t { kAwait, kIgnore };
@@ -46,12 +49,15 @@ class FencedWriter {
   // If the topic rejects the record, the records before it can still be committed.
   Status write(SinkTopic topic, PartitionId partition, const RecordRef& record);
   // Errors: kFenced; kTimedOut if the outcome is unknown; those of the log.
-  Status commit(std::string_view position);
+  Status commit(std::string_view position) { return commit_as(place_.key, position); }
+  // The same with a text that tells how the position differs from that of the last commit().
+  Status amend(std::string_view amendment) { return commit_as(place_.amendment_key(), amendment); }
 
  private:
   explicit FencedWriter(PositionPlace place) : place_(std::move(place)) {}
   Status send(SinkTopic topic, PartitionId partition, const RecordRef& record);
-  Status try_commit(std::string_view position);
+  Status commit_as(std::string_view key, std::string_view text);
+  Status try_commit(std::string_view key, std::string_view text);
 
   const PositionPlace place_;
   std::unique_ptr<RecordSink> sink_;

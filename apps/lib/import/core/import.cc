@@ -82,7 +82,8 @@ class ImportRun {
     WEIR_WARN("import {} is paused, retrying in {} ms: {}", options_.name,
               wait / std::chrono::milliseconds(1), error.message());
     progress_.is_paused = true;
-    reporter_.report(State::kPaused, error.message());
+    outage_cause_ = error.message();
+    reporter_.report(State::kPaused, outage_cause_);
     report_progress();
     exporting::wait_unless_stopped(wait, options_.stop);
     return {};
@@ -189,10 +190,12 @@ class ImportRun {
       }
       if (!progress_.is_paused) {
         outage_.end();
-        reporter_.report(State::kRunning);
+        outage_cause_.clear();
       }
+      reporter_.report(progress_.is_paused ? State::kPaused : State::kRunning, outage_cause_);
       report_progress();
     }
+    writer_->finish().ignore("the amended position is valid too");
     if (progress_.is_complete) {
       WEIR_TRY(source_.check_complete());
       gate_.close();
@@ -233,6 +236,7 @@ class ImportRun {
   std::optional<TopicWriter> writer_;
   std::optional<ImportRecord> replaced_;  // by a resynchronization, until its first commit
   ImportProgress progress_;
+  std::string outage_cause_;  // while it is paused
   ImportSource::Use use_ = ImportSource::Use::kUnknown;
   bool resyncs_;
   bool is_responsible_ = true;  // false while another process runs the import

@@ -7,8 +7,40 @@ namespace weir::importing {
 namespace {
 
 constexpr int kImportRecordVersion = 1;
+// As the number of records of the position's own topic, which is otherwise 0.
+constexpr std::int64_t kAmendable = INT64_MAX;
 
-Result<std::optional<ImportRecord>> decode_import_record(const std::string& text) {
+// It compares blocks, because a large position has an end that rarely changes.
+std::size_t common_end_bytes(std::string_view a, std::string_view b) {
+  std::size_t kept = 0;
+  for (const std::size_t block : {4096U, 64U}) {
+    while (a.size() >= block && b.ends_with(a.substr(a.size() - block))) {
+      a.remove_suffix(block);
+      b.remove_suffix(block);
+      kept += block;
+    }
+  }
+  return kept;
+}
+
+Status apply_amendment(const std::string& text, ImportRecord& record) {
+  const std::size_t end = text.find('\n');
+  const nlohmann::json head = nlohmann::json::parse(text.substr(0, end));
+  const auto kept = head.at("keeps").get<std::size_t>();
+  if (end == std::string::npos || kept > record.position.size()) {
+    return Error(Errc::kCorrupt,
+                 "the amendment of this import's position is damaged; choose another name for the "
+                 "import");
+  }
+  record.position.replace(0, record.position.size() - kept, text, end + 1);
+  for (const auto& [name, records] : head.at("records").items()) {
+    records.get_to(record.topics[name].records);
+  }
+  return {};
+}
+
+Result<std::optional<ImportRecord>> decode_import_record(const StoredPosition& stored) {
+  const std::string& text = stored.text;
   const std::size_t end = text.find('\n');
   const nlohmann::json head = nlohmann::json::parse(text.substr(0, end));
   if (head.at("version") != kImportRecordVersion || end == std::string::npos) {
@@ -19,10 +51,12 @@ Result<std::optional<ImportRecord>> decode_import_record(const std::string& text
     TopicOrigin& topic = record.topics[name];
     origin.at(0).get_to(topic.id);
     origin.at(2).get_to(topic.records);
+    topic.records = topic.records == kAmendable ? 0 : topic.records;
     if (!origin.at(1).is_null()) {
       topic.history = origin.at(1).get<internal::HistoryId>();
     }
   }
+  WEIR_TRY(stored.amendment.empty() ? Status() : apply_amendment(stored.amendment, record));
   return std::optional(std::move(record));
 }
 
@@ -42,7 +76,7 @@ Result<std::optional<ImportRecord>> ImportRecord::load(Backend& log, const std::
   }
   WEIR_TRY_ASSIGN(const std::optional<StoredPosition> stored, load_position(log, place, open));
   try {
-    return stored ? decode_import_record(stored->text) : std::optional<ImportRecord>();
+    return stored ? decode_import_record(*stored) : std::optional<ImportRecord>();
   } catch (const nlohmann::json::exception& error) {
     return Error(Errc::kCorrupt,
                  fmt::format("record {} of topic {} is not the position of an import ({}); choose "
@@ -59,6 +93,22 @@ std::string ImportRecord::encode() const {
                         topic.history ? std::to_string(*topic.history) : "null", topic.records);
   }
   return text + "}}\n" + position;
+}
+
+std::string ImportRecord::encode_amendable(const std::string& name) const {
+  ImportRecord marked = *this;
+  marked.topics[place_of(name).topic].records = kAmendable;
+  return marked.encode();
+}
+
+std::string ImportRecord::encode_amendment(
+    std::string_view later_position, const std::map<std::string, std::int64_t>& records) const {
+  const std::size_t kept = common_end_bytes(position, later_position);
+  std::string text = fmt::format(R"({{"keeps":{},"records":{{)", kept);
+  for (const auto& [name, count] : records) {
+    text += fmt::format(R"({}"{}":{})", text.back() == '{' ? "" : ",", name, count);
+  }
+  return text.append("}}\n").append(later_position.substr(0, later_position.size() - kept));
 }
 
 Result<bool> ImportRecord::is_restored(Admin& admin, const std::string& name) const {

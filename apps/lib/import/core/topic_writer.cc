@@ -4,6 +4,7 @@
 #include "apps/lib/import/core/stale_keys.h"
 
 #include <weir/runtime/internal/current_metadata.h>
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -21,6 +22,17 @@ namespace {
 constexpr std::string_view kResetReaders =
     "reset the applications that read it with `weir app reset`, and export it and their results "
     "to new tables";
+constexpr const char* kCompactionLag = "min.compaction.lag.ms";
+// A larger record is amended, so that a commit does not pay for the topics that it leaves alone.
+constexpr std::size_t kWholeRecordBytesMax = 4096;
+constexpr std::size_t kAmendmentBytesPerRecordByte = 4;
+
+void warn_of_early_compaction(const std::string& topic, const Error& refusal) {
+  WEIR_WARN(
+      "topic {} lacks {}, so a reader that is behind can miss all but the last record of a key; "
+      "the log has refused that setting: {}",
+      topic, kCompactionLag, refusal.message());
+}
 
 }  // namespace
 
@@ -44,15 +56,39 @@ Status TopicWriter::check_origin(const std::string& name, const Result<TopicDesc
   return {};
 }
 
-Status TopicWriter::check_durable(const std::string& name) {
-  const auto settings = log_.admin().topic_settings(name);
-  if (!settings.ok()) {
-    return settings.error().code() == Errc::kUnauthorized ? Status() : settings.error();
+// Managed services forbid the lag, and the topic keeps its rows without it.
+Result<TopicDescription> TopicWriter::create(TopicSpec spec) {
+  Result<TopicDescription> created = log_.admin().create_topic(spec);
+  const Errc code = created.ok() ? Errc::kInternal : created.error().code();
+  if ((code == Errc::kInvalidConfig || code == Errc::kInvalidArgument) &&
+      spec.config.erase(kCompactionLag) > 0) {
+    const Error refusal = created.error();
+    created = log_.admin().create_topic(spec);
+    if (created.ok()) {
+      warn_of_early_compaction(spec.name, refusal);
+    }
   }
-  const auto is_volatile = [](const TopicSetting& setting) {
-    return setting.name == "weir.durability" && setting.value == "memory";
-  };
-  if (std::ranges::any_of(*settings, is_volatile)) {
+  if (!created.ok() && created.error().code() == Errc::kTopicExists) {
+    return Error(Errc::kUnavailable, fmt::format("topic {} is being created", spec.name));
+  }
+  return created;
+}
+
+// A topic with the records of another writer is not altered. One that is not compacted keeps the
+// limits that were set on it after the import had begun to fill it.
+Status TopicWriter::adopt(const std::string& name, const TopicConfig& config,
+                          std::int64_t offsets) {
+  using internal::Adoption;
+  const bool continues = record_.topics.at(name).records > 0;
+  const auto former = former_.find(name);
+  const bool is_own =
+      offsets == 0 || continues || (former != former_.end() && former->second.records > 0);
+  const auto policy = config.find("cleanup.policy");
+  const bool is_table = policy != config.end() && policy->second == "compact";
+  Adoption adoption = offsets == 0 || is_table ? Adoption::kRequire : Adoption::kCorrect;
+  adoption = is_own ? adoption : Adoption::kWarn;
+  WEIR_TRY_ASSIGN(auto review, internal::SettingsReview::read(log_.admin(), name, adoption));
+  if (review.actual().find("weir.durability") == "memory") {
     return Error(
         Errc::kInvalidConfig,
         fmt::format("topic {0} has weir.durability=memory, and could lose records that the "
@@ -60,22 +96,45 @@ Status TopicWriter::check_durable(const std::string& name) {
                     "weir.durability=fsync`",
                     name));
   }
+  review.require_like(config);
+  if (continues && review.changes_retention()) {
+    WEIR_TRY_ASSIGN(const std::optional<std::string> deleted, review.find_deleted());
+    if (deleted && is_table) {
+      return Error(Errc::kOffsetOutOfRange,
+                   fmt::format("the retention of topic {} has deleted the records of {}, so it may "
+                               "lack rows; start import {} once with --resync, which also corrects "
+                               "the topic's settings",
+                               name, *deleted, options_.name));
+    }
+    if (deleted) {
+      WEIR_WARN(
+          "the retention of topic {} has deleted the records of {}; to import them again, delete "
+          "the topic and start import {} once with --resync",
+          name, *deleted, options_.name);
+    }
+  }
+  WEIR_TRY(review.apply());
+  if (const auto lag = config.find(kCompactionLag); lag != config.end() && offsets == 0 &&
+                                                    review.actual().limit(kCompactionLag) == 0 &&
+                                                    !review.actual().is_own(kCompactionLag)) {
+    const Status altered = log_.admin().alter_topic(name, {*lag}, {});
+    if (!altered.ok()) {
+      warn_of_early_compaction(name, altered.error());
+    }
+  }
   return {};
 }
 
 Result<bool> TopicWriter::open_topic(const std::string& topic, const TopicConfig& config) {
-  Admin& admin = log_.admin();
-  Result<TopicDescription> found = admin.describe_topic(topic);
+  amendments_left_ = 0;
+  TopicConfig wanted = config;
+  Result<TopicDescription> found = log_.admin().describe_topic(topic);
   if (!found.ok() && found.error().code() == Errc::kUnknownTopic &&
       !record_.topics.contains(topic)) {
-    found = admin.create_topic({topic, options_.partitions, config});
-    if (!found.ok() && found.error().code() == Errc::kTopicExists) {
-      return Error(Errc::kUnavailable, fmt::format("topic {} is being created", topic));
-    }
-    WEIR_TRY(found.status());
+    WEIR_TRY_ASSIGN(found, create({topic, options_.partitions, config}));
+    wanted.erase(kCompactionLag);
   }
   WEIR_TRY(check_origin(topic, found));
-  WEIR_TRY(check_durable(topic));
   WEIR_TRY_ASSIGN(const auto sink, internal::KeyedTopic::open(writer_->sink(), topic));
   WEIR_TRY_ASSIGN(const std::vector<Offset> ends, end_offsets(topic));
   const std::int64_t offsets = std::transform_reduce(ends.begin(), ends.end(), std::int64_t{0},
@@ -84,6 +143,7 @@ Result<bool> TopicWriter::open_topic(const std::string& topic, const TopicConfig
   if (offsets < origin.records) {
     return lost(topic, "was recreated or truncated");
   }
+  WEIR_TRY(adopt(topic, wanted, offsets));
   if (const auto former = former_.extract(topic);
       !former.empty() && former.mapped().records > 0 && offsets == 0) {
     WEIR_WARN("topic {} is new, so its readers keep rows that the source no longer has; {}", topic,
@@ -102,6 +162,7 @@ Status TopicWriter::write(const std::string& topic, const RecordRef& record) {
   Topic& to = found->second;
   if (!to.layout) {
     WEIR_TRY_ASSIGN(to.layout, to.sink.layout());
+    written_.push_back(found);
   }
   if (uncommitted_ == 0) {
     began_at_ = system_clock().monotonic();
@@ -172,17 +233,57 @@ Result<bool> TopicWriter::forget_if_deleted(const std::string& topic) {
   if (topics_.contains(topic)) {
     return Error(Errc::kUnavailable, fmt::format("topic {} was deleted", topic));
   }
+  amendments_left_ = 0;
   former_.insert(record_.topics.extract(topic));
   return true;
 }
 
-Result<std::uint64_t> TopicWriter::commit(std::string position) {
-  record_.position = std::move(position);
-  WEIR_TRY(writer_->commit(record_.encode()));
-  for (auto& [name, topic] : topics_) {
-    topic.layout.reset();
+Status TopicWriter::store(const std::string& position) {
+  if (amendments_left_ > 0) {
+    const std::string amendment = record_.encode_amendment(position, amended_records_);
+    if (amendment.size() < std::min(amendments_left_, record_.position.size())) {
+      amendments_left_ -= amendment.size();
+      amended_position_ = position;
+      return writer_->amend(amendment);
+    }
+  }
+  record_.position = position;
+  amended_records_.clear();
+  amended_position_.reset();
+  amendments_left_ = 0;
+  if (position.size() <= kWholeRecordBytesMax) {
+    return writer_->commit(record_.encode());
+  }
+  amended_position_ = position;
+  amendments_left_ = kAmendmentBytesPerRecordByte * position.size();
+  return writer_->commit(record_.encode_amendable(options_.name));
+}
+
+Result<std::uint64_t> TopicWriter::commit(const std::string& position) {
+  for (const auto& written : std::exchange(written_, {})) {
+    written->second.layout.reset();
+    amended_records_[written->first] = written->second.origin->records;
+  }
+  if (const Status stored = store(position); !stored.ok()) {
+    const Error& error = stored.error();
+    return error.code() != Errc::kRecordTooLarge
+               ? error
+               : Error(error.code(),
+                       fmt::format("the position of import {}: {}; run `weir topic alter {} "
+                                   "--config max.message.bytes=N`, and start the import again",
+                                   options_.name, error.message(),
+                                   ImportRecord::place_of(options_.name).topic));
   }
   return std::exchange(uncommitted_, 0);
+}
+
+Status TopicWriter::finish() {
+  if (!amended_position_ || uncommitted_ > 0) {
+    return {};
+  }
+  record_.position = *std::exchange(amended_position_, std::nullopt);
+  amendments_left_ = 0;
+  return writer_->commit(record_.encode());
 }
 
 Status TopicWriter::check_topics() {

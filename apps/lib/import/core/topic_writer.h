@@ -40,7 +40,9 @@ class TopicWriter final : public ImportWriter {
     return {names.begin(), names.end()};
   }
   // Returns the number of records.
-  Result<std::uint64_t> commit(std::string position);
+  Result<std::uint64_t> commit(const std::string& position);
+  // Stores the last position without an amendment, unless records were written after it.
+  Status finish();
   // Errors: kOffsetOutOfRange if an open topic was recreated or restored.
   Status check_topics();
   // Replaces an error that the transaction's timeout has caused.
@@ -56,7 +58,9 @@ class TopicWriter final : public ImportWriter {
   Error lost(const std::string& name, std::string_view how) const;
   Status check_origin(const std::string& name, const Result<TopicDescription>& found);
   Result<std::vector<Offset>> committed_ends(const std::string& topic);
-  Status check_durable(const std::string& name);
+  Result<TopicDescription> create(TopicSpec spec);
+  Status adopt(const std::string& name, const TopicConfig& config, std::int64_t offsets);
+  Status store(const std::string& position);
 
   Backend& log_;
   const ImportOptions& options_;
@@ -64,8 +68,14 @@ class TopicWriter final : public ImportWriter {
   ImportRecord record_;
   std::map<std::string, TopicOrigin> former_;
   std::map<std::string, Topic> topics_;
+  std::vector<std::map<std::string, Topic>::iterator> written_;  // in this transaction
   std::uint64_t uncommitted_ = 0;
-  MonotonicTime began_at_{};  // of the first uncommitted record
+  // A large record_ is followed by amendments, until they have had this many bytes or the topics
+  // have changed.
+  std::size_t amendments_left_ = 0;
+  std::optional<std::string> amended_position_;
+  std::map<std::string, std::int64_t> amended_records_;  // of the topics that were written since
+  MonotonicTime began_at_{};                             // of the first uncommitted record
 };
 
 }  // namespace weir::importing

@@ -68,14 +68,36 @@ constexpr const char* kTableNeeds = R"sql(
                 l.oid::regclass)
   FROM pg_class l JOIN pg_inherits ON inhrelid = l.oid WHERE l.oid = ANY (tree.oids) AND l.relkind = 'f')sql";
 
+// A publication gets only the inheritance children that exist when their parent is added. They do
+// not inherit its key, without which the server would refuse their updates once they are published.
+constexpr const char* kChildNeeds = R"sql(
+  WITH RECURSIVE heirs (oid) AS (SELECT c.oid UNION SELECT inhrelid FROM heirs JOIN pg_inherits ON inhparent = heirs.oid)
+  SELECT CASE WHEN l.relkind = 'f' THEN format('ALTER FOREIGN TABLE %s NO INHERIT ...;  /* it has no events */', child)
+    ELSE concat_ws(' ', CASE WHEN l.relpersistence = 'u' THEN format('ALTER TABLE %s SET LOGGED;', child) END,
+      CASE WHEN l.relreplident = 'd' AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = l.oid AND indisprimary) THEN
+        format('ALTER TABLE %s %s;', child, coalesce('ADD PRIMARY KEY (' ||
+          (SELECT string_agg(quote_ident(k), ', ') FROM unnest(key.names) k) || ')', 'REPLICA IDENTITY FULL')) END,
+      CASE WHEN NOT p.puballtables THEN format('ALTER PUBLICATION %I ADD TABLE ONLY %s%s%s;', p.pubname, child,
+        CASE WHEN r.list IS NOT NULL THEN ' (' || columns.names || ')' END,
+        CASE WHEN r.filter IS NOT NULL THEN ' WHERE (...)' END) END) END
+  FROM heirs JOIN pg_class l USING (oid) JOIN pg_namespace s ON s.oid = l.relnamespace,
+    format('%I.%I', s.nspname, l.relname) child
+  WHERE l.relpersistence <> 't' AND l.oid NOT IN (SELECT oid FROM members UNION ALL TABLE excepted)
+  ORDER BY l.oid LIMIT 5)sql";
+
 // It avoids pg_publication_tables, which locks tables. The stream has no events while a table is
 // unlogged or outside a published schema. A table that the publication names cannot be either.
 constexpr const char* kTableFacts = R"sql(
 PREPARE weir_tables (name, oid) AS
-WITH members AS MATERIALIZED (
+WITH excepted AS MATERIALIZED (
+  SELECT prrelid FROM pg_publication p JOIN pg_publication_rel x ON prpubid = p.oid
+  WHERE p.pubname = $1 AND (to_jsonb(x) ->> 'prexcept')::bool),
+members AS MATERIALIZED (
   SELECT c.oid, in_schema FROM pg_publication p, pg_class c, LATERAL (SELECT {}) s (in_schema)
   WHERE p.pubname = $1 AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND c.oid >= 16384
-  AND (puballtables OR in_schema > 0 OR (p.oid, c.oid) IN (SELECT prpubid, prrelid FROM pg_publication_rel)))
+  AND (puballtables OR in_schema > 0 OR (p.oid, c.oid) IN (SELECT prpubid, prrelid FROM pg_publication_rel))
+  AND c.oid NOT IN (TABLE excepted) AND NOT (c.relispartition AND EXISTS (TABLE excepted) AND EXISTS (
+    SELECT FROM pg_partition_ancestors(c.oid) WHERE relid::oid IN (TABLE excepted))))
 SELECT json_build_object(
   'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'is_partitioned', c.relkind = 'p',
   'is_restricted', NOT has_table_privilege(c.oid, 'SELECT'),
@@ -91,7 +113,8 @@ SELECT json_build_object(
        ('pg_class'::regclass, c.oid, 0, 'pg_namespace'::regclass))))),
   'columns', columns.facts, 'forms', columns.forms, 'column_versions', columns.versions,
   'last_filled', columns.last_filled, 'streamed', columns.streamed, 'omitted', columns.omitted,
-  'partitions', tree.facts, 'types', types.facts, 'money_scale', types.money_scale, 'needs', ARRAY({}))
+  'partitions', tree.facts, 'types', types.facts, 'money_scale', types.money_scale, 'needs', ARRAY({}),
+  'child_needs', CASE WHEN c.relhassubclass AND c.relkind = 'r' THEN ARRAY({}) END)
 FROM members JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
 JOIN pg_publication p ON p.pubname = $1
 LEFT JOIN LATERAL (
@@ -198,6 +221,7 @@ PublishedTable table_of_facts(const nlohmann::json& facts) {
   read_fact(facts, "row_filter", table.row_filter);
   read_fact(facts, "omitted", table.omitted);
   read_fact(facts, "needs", table.needs);
+  read_fact(facts, "child_needs", table.child_needs);
   read_fact(facts, "key", table.key.names);
   read_fact(facts, "key_types", table.key.types);
   read_fact(facts, "key_schemas", table.key.schemas);
@@ -273,7 +297,7 @@ Result<std::vector<PublishedTable>> Catalog::tables(std::uint32_t only) {
   if (!is_prepared_) {
     const char* const schemas = sql_.server_version() >= 15 ? kSchemaMembership : "0";
     WEIR_TRY(sql_.execute("SET plan_cache_mode = force_generic_plan;" +
-                          fmt::format(kTableFacts, schemas, kTableNeeds)));
+                          fmt::format(kTableFacts, schemas, kTableNeeds, kChildNeeds)));
     is_prepared_ = true;
   }
   WEIR_TRY_ASSIGN(const Rows rows, sql_.query(fmt::format("EXECUTE weir_tables({}, {})",

@@ -63,7 +63,8 @@ struct PublishedTable {
   std::vector<TablePartition> partitions;  // by oid
   std::set<std::uint32_t> attached;        // partitions that once were tables of their own
   TableFacts facts;
-  std::vector<std::string> needs;  // SQL without which it cannot be imported
+  std::vector<std::string> needs;        // SQL without which it cannot be imported
+  std::vector<std::string> child_needs;  // SQL that publishes the first of its missing children
 
   bool has_key() const { return !key.names.empty(); }
   // Its name for messages, and for statements.

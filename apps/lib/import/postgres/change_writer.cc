@@ -15,8 +15,6 @@ namespace {
 
 using ChangeKind = StreamMessage::Kind;
 
-// The position holds these keys. With more, the whole table is copied.
-constexpr std::size_t kLackingBytesMax = 128U << 10U;
 constexpr std::uint32_t kMarkOfNoCatalog = 0;
 
 void check_mark(const ImportedTable& table, std::uint32_t mark) {
@@ -122,11 +120,9 @@ void ChangeWriter::read_later(const ImportedTable& table, const RowEncoder& enco
   for (const std::size_t column : encoder.key_columns()) {
     values.emplace_back(*change.row[column]);
   }
-  std::set<std::string>& lacking = table.position->lacking;
-  const std::string& key = *lacking.insert(key_literal(values)).first;
+  const std::string key = key_literal(values);
   copier_.on_lacking(change.table, key);
-  if (lacking.size() * key.size() > kLackingBytesMax) {
-    plan_new_copy(table.catalog, *table.position, "too many of its events were incomplete");
+  if (!tables_.add_lacking(table, key)) {
     copier_.restart();
   }
   if (change.lacks_values) {
@@ -191,6 +187,33 @@ Status ChangeWriter::write_insert(const ImportedTable& table, const Relation& re
   return out.write(table.topic, {{}, ByteView(value_), time, {}});
 }
 
+// The stream describes a table again after each DDL. Until it has reached a copy that was planned
+// for such a change, its events may have hidden values. That copy replaces them.
+Result<bool> ChangeWriter::may_show_hidden(const ImportedTable& table, Relation& relation) {
+  TablePosition& position = *table.position;
+  if (!std::exchange(relation.is_compared, true)) {
+    WEIR_TRY_ASSIGN(const bool is_visible, copier_.await_streamed());
+    // DDL that is streamed and not yet visible still has its lock.
+    WEIR_TRY_ASSIGN(const bool is_unseen, is_visible ? false : tables_.is_locked(table));
+    WEIR_TRY_ASSIGN(const bool is_same, is_unseen ? false : tables_.has_same_columns(table));
+    if (!is_same && table.catalog.has_key()) {
+      plan_new_copy(table.catalog, position, "its columns may have changed");
+      check_mark(table, kMarkOfNoCatalog);  // the catalog is read before the stream arrives
+      copier_.restart();
+    } else if (!is_same) {
+      tables_.note_gap(table);
+    }
+  }
+  if (!table.catalog.has_key()) {
+    return position.has_gap;
+  }
+  if (!position.is_before_copy() || copier_.has_stream_arrived()) {
+    return false;
+  }
+  position.copy_again();  // with a sweep, for the deletions that are skipped
+  return true;
+}
+
 Result<bool> ChangeWriter::write(const StreamMessage& change, Timestamp time, ImportWriter& out) {
   last_described_ = 0;
   const ImportedTable* const table = tables_.find(change.table);
@@ -198,6 +221,11 @@ Result<bool> ChangeWriter::write(const StreamMessage& change, Timestamp time, Im
     return false;
   }
   Relation& relation = relations_[change.table];
+  WEIR_TRY_ASSIGN(const bool is_skipped,
+                  table->catalog.is_restricted ? may_show_hidden(*table, relation) : false);
+  if (is_skipped) {
+    return true;
+  }
   WEIR_TRY(relation.encoder ? Status() : make_encoder(*table, relation));
   WEIR_TRY(table->catalog.has_key() ? write_row(*table, relation, change, time, out)
                                     : write_insert(*table, relation, change, time, out));

@@ -34,8 +34,10 @@ class ChangeWriter {
   struct Relation {
     std::vector<SourceColumn> columns;
     std::optional<RowEncoder> encoder = {};
+    bool is_compared = false;  // with the catalog as it was after the description
   };
 
+  Result<bool> may_show_hidden(const ImportedTable& table, Relation& relation);
   Status make_encoder(const ImportedTable& table, Relation& relation);
   // False if the change does not say which rows it affects.
   bool encode_keys(const StreamMessage& change, const RowEncoder& encoder);

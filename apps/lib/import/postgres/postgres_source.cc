@@ -13,6 +13,7 @@ namespace importing {
 namespace {
 
 constexpr int kServerVersionMin = 14;
+constexpr int kServerVersionTested = 18;
 constexpr int kFailoverSlotsVersion = 17;
 constexpr Duration kSlotDelayWarned = std::chrono::seconds(10);
 
@@ -46,8 +47,12 @@ class PostgresSource final : public ImportSource {
     if (position_.lsn == 0) {
       WEIR_TRY_ASSIGN(replication_, connect(Connection::Purpose::kReplication));
     }
-    if (!stored) {
-      position_.slot = new_slot_name(import_name);
+    WEIR_TRY(stored ? check_slot_name() : choose_slot(import_name));
+    if (sql_->server_version() > kServerVersionTested && !has_run_) {
+      WEIR_WARN(
+          "PostgreSQL {} is newer than the versions that this import knows, up to {}, so new "
+          "features of publications can make topics differ from tables; upgrade Weir",
+          sql_->server_version(), kServerVersionTested);
     }
     tables_.emplace(import_name, *sql_, *catalog_, position_, problems_);
     return {};
@@ -58,17 +63,20 @@ class PostgresSource final : public ImportSource {
       WEIR_TRY_ASSIGN(const bool is_due, reader_->read(out, timeout));
       retained_bytes_ = reader_->retained_bytes();
       has_run_ = true;
-      return is_due ? MaybePosition(position_.encode()) : std::nullopt;
+      return is_due ? MaybePosition(tables_->encode_position()) : std::nullopt;
     }
     if (!std::exchange(has_topics_, true)) {
-      WEIR_TRY(tables_->update(out).status());
-      return MaybePosition(position_.encode());
+      // A position would end an outage, although the stream may still be stuck.
+      WEIR_TRY_ASSIGN(const TableSet::Update update, tables_->update(out));
+      return update.has_changed || position_.lsn == 0 ? MaybePosition(tables_->encode_position())
+                                                      : std::nullopt;
     }
     if (position_.lsn == 0) {
       WEIR_TRY(create_slot(timeout));
-      return position_.lsn == 0 ? std::nullopt : MaybePosition(position_.encode());
+      return position_.lsn == 0 ? std::nullopt : MaybePosition(tables_->encode_position());
     }
-    reader_.emplace(SlotReader::Ports{*sql_, *replication_, options_, *catalog_, problems_},
+    reader_.emplace(SlotReader::Ports{*sql_, *replication_, options_, *catalog_, problems_,
+                                      [this] { return reconnect(); }},
                     position_, *tables_);
     WEIR_TRY(reader_->start());
     return MaybePosition();
@@ -110,6 +118,7 @@ class PostgresSource final : public ImportSource {
   // The new position knows which topics are this import's, and their keys.
   Status start_over(const std::string& stored) override {
     WEIR_TRY_ASSIGN(const SourcePosition position, SourcePosition::decode(stored));
+    replaced_slot_ = position.slot;
     for (const auto& [topic, table] : position.tables) {
       fresh_.tables[topic].form = table.form;
     }
@@ -120,10 +129,46 @@ class PostgresSource final : public ImportSource {
   Status release(const std::string& stored, bool is_restored) override {
     WEIR_TRY_ASSIGN(const SourcePosition position, SourcePosition::decode(stored));
     WEIR_TRY_ASSIGN(const auto sql, connect(Connection::Purpose::kImport));
-    return release_slot(*sql, position, is_restored);
+    WEIR_TRY(release_slot(*sql, position, is_restored));
+    WEIR_TRY_ASSIGN(const auto kept, SlotState::of(*sql, position.slot));
+    if (kept && !replaced_slot_.empty() && position.slot == options_.slot) {
+      return Error(Errc::kInvalidConfig,
+                   fmt::format("slot {} is kept, so --resync cannot use its name; choose another "
+                               "--slot, or drop it as the warning says",
+                               position.slot));
+    }
+    return {};
   }
 
  private:
+  Status choose_slot(const std::string& import_name) {
+    const std::string& chosen = options_.slot;
+    position_.slot = chosen.empty() ? new_slot_name(import_name) : chosen;
+    if (chosen.size() > exporting::kIdentifierBytesMax ||
+        chosen.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != std::string::npos) {
+      return Error(Errc::kInvalidConfig,
+                   "the name of a slot must have 1 to 63 of the characters [a-z0-9_]");
+    }
+    // release() deals with the import's own.
+    return chosen.empty() || chosen == replaced_slot_ ? Status() : check_chosen_slot(*sql_, chosen);
+  }
+
+  Status check_slot_name() const {
+    if (options_.slot.empty() || options_.slot == position_.slot) {
+      return {};
+    }
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("this import has the slot {}; omit --slot, or start it once with "
+                             "--resync to copy the tables again with the new one",
+                             position_.slot));
+  }
+
+  Status reconnect() {
+    WEIR_TRY_ASSIGN(const auto fresh, connect(Connection::Purpose::kReplication));
+    *replication_ = std::move(*fresh);
+    return {};
+  }
+
   // A mark must reach the WAL at once, and must not wait for a standby.
   Result<std::unique_ptr<Connection>> connect(Connection::Purpose purpose) const {
     const auto timeout_ms = options_.timeout / std::chrono::milliseconds(1);
@@ -199,6 +244,7 @@ class PostgresSource final : public ImportSource {
   const PostgresSourceOptions options_;
   SourceProblems problems_;
   SourcePosition fresh_;
+  std::string replaced_slot_;  // by a resynchronization
   bool has_run_ = false;
   std::optional<std::uint64_t> retained_bytes_;
 

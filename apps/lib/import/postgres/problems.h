@@ -21,6 +21,8 @@ class SourceProblems {
     kUnreadable,
     kGap,
     kGone,
+    kWithheld,
+    kLacksChildren,
     kStandby,
     kDelayed,
     kIgnoredChange,

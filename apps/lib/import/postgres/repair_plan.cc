@@ -33,6 +33,9 @@ std::string_view silent_change(const TablePosition& position, const PublishedTab
   if (now.last_filled > before.columns.count) {
     return "a new column has a default, or was dropped again";
   }
+  if (may_confuse_columns(before, table)) {
+    return "a column was dropped, and its events could be taken for those of a granted one";
+  }
   if (!keeps_types(before, now)) {
     return "the type of a column has changed";
   }
@@ -96,6 +99,19 @@ void plan_new_copy(const PublishedTable& table, TablePosition& position, std::st
     WEIR_WARN("table {} is copied again, because {}", table.text(), cause);
   }
   position.copy_again();
+}
+
+// A place passes to another column only if one is dropped, or the publication changes.
+bool may_confuse_columns(const TableDigest& before, const PublishedTable& table) {
+  if (!table.is_restricted) {
+    return false;
+  }
+  const std::span columns(table.facts.columns);
+  const auto is_dropped = [](const std::string& column) {
+    return column.starts_with("........pg.dropped.");
+  };
+  const std::size_t unchanged = before.columns.is_start_of(columns) ? before.columns.count : 0;
+  return !before.is_of(table) || std::ranges::any_of(columns.subspan(unchanged), is_dropped);
 }
 
 bool keeps_inserts(const PublishedTable& table, const TablePosition& position,

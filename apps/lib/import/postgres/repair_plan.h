@@ -18,7 +18,11 @@ bool plan_repair(const PublishedTable& table, TablePosition& position, const Kee
 // Plans a copy of the whole table, and logs its cause unless one was about to begin.
 void plan_new_copy(const PublishedTable& table, TablePosition& position, std::string_view cause);
 
-// The same comparison for a table without a key, which cannot be repaired: whether each of its rows
+// Whether events since the digest can have a hidden column under the name and in the place of one that
+// is granted now. The stream tells columns only by these two.
+bool may_confuse_columns(const TableDigest& before, const PublishedTable& table);
+
+// The comparison of plan_repair() for a table without a key, which cannot be repaired: whether each of its rows
 // is still an insert that the topic has or will get. `has_only_inserts` tells that of a table or partition
 // that is new or has a new file.
 bool keeps_inserts(const PublishedTable& table, const TablePosition& position,

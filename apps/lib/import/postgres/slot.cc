@@ -74,6 +74,24 @@ std::string new_slot_name(std::string_view import_name) {
   return fmt::format("{}_{:016x}", name, entropy_seed());
 }
 
+Status check_chosen_slot(Connection& sql, const std::string& slot) {
+  WEIR_TRY_ASSIGN(const Rows row, sql.query(R"sql(
+    SELECT CASE WHEN (plugin, database) IS DISTINCT FROM ('pgoutput', current_database())
+                THEN 'is not a pgoutput slot of this database'
+                WHEN active THEN 'has a reader' WHEN wal_status = 'lost' THEN 'has lost its WAL' END
+    FROM pg_replication_slots WHERE slot_name = $1)sql",
+                                            {slot}));
+  if (row.size() == 1 && !row.is_null(0, 0)) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("slot {} exists and {}; drop it, or choose another --slot", slot,
+                             row.text(0, 0)));
+  }
+  if (row.size() == 1) {
+    WEIR_WARN("slot {} exists, and this import takes it over; nothing else may read it", slot);
+  }
+  return {};
+}
+
 Error discontinuity(const std::string& cause) {
   return {Errc::kOffsetOutOfRange,
           cause + "; to copy the tables again, start the import once with --resync"};
@@ -88,9 +106,9 @@ Result<Continuation> check_continuity(Connection& sql, Connection& replication,
   }
   if (!slot) {
     return discontinuity(
-        fmt::format("the database has no replication slot {}: it was dropped, or lost in a "
-                    "failover, or this is "
-                    "another database",
+        fmt::format("the database has no replication slot {}: it was dropped, as Patroni does "
+                    "unless ignore_slots matches it, or lost in a failover, or this is another "
+                    "database",
                     position.slot));
   }
   if (slot->is_lost) {
@@ -144,6 +162,21 @@ Result<bool> is_named_as_standby(Connection& sql) {
     SELECT FROM regexp_matches(current_setting('synchronous_standby_names'), '"[^"]*"|[^\s,()]+', 'g') name
     WHERE lower(btrim(name[1], '"')) IN ('*', lower(current_setting('application_name'))))sql"));
   return row.size() > 0;
+}
+
+Result<bool> may_keep_stale_catalog(Connection& sql) {
+  WEIR_TRY_ASSIGN(const Rows row, sql.query(R"sql(
+    SELECT FROM unnest('{140018, 150013, 160009, 170005}'::int[]) fixed
+    WHERE current_setting('server_version_num')::int BETWEEN fixed / 100 * 100 AND fixed - 1)sql"));
+  return row.size() > 0;
+}
+
+Result<std::optional<std::string>> awaited_standbys(Connection& sql, std::int64_t sender) {
+  WEIR_TRY_ASSIGN(const Rows row, sql.query(R"sql(
+    SELECT current_setting('synchronized_standby_slots', true) FROM pg_stat_activity
+    WHERE pid = $1 AND wait_event = 'WaitForStandbyConfirmation')sql",
+                                            {std::to_string(sender)}));
+  return row.size() == 0 ? std::nullopt : std::optional(row.text(0, 0));
 }
 
 Result<std::string> oldest_transactions(Connection& sql) {

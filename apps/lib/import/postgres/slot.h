@@ -33,6 +33,9 @@ struct SlotState {
 // It has a random part, so that two logs never share a slot.
 std::string new_slot_name(std::string_view import_name);
 
+// Whether a new import may use the slot with this name, if there is one. Errors: kInvalidConfig.
+Status check_chosen_slot(Connection& sql, const std::string& slot);
+
 struct Continuation {
   std::int64_t timeline = 0;
   SlotState slot;
@@ -47,6 +50,13 @@ Status release_slot(Connection& sql, const SourcePosition& position, bool is_res
 
 // Whether synchronous_standby_names matches the import's connections.
 Result<bool> is_named_as_standby(Connection& sql);
+
+// Whether the server is one of the releases whose stream can lack the changes of a table from the
+// time that it is published until the connection ends. Those of May 2025 have corrected that.
+Result<bool> may_keep_stale_catalog(Connection& sql);
+
+// The value of synchronized_standby_slots, if the sender with this process id is waiting for them.
+Result<std::optional<std::string>> awaited_standbys(Connection& sql, std::int64_t sender);
 
 // Describes the oldest transactions that are open, for a warning.
 Result<std::string> oldest_transactions(Connection& sql);

@@ -14,6 +14,7 @@ namespace {
 constexpr Duration kBusyCommitInterval = std::chrono::milliseconds(100);
 constexpr Duration kIdleCommitInterval = std::chrono::seconds(10);
 constexpr Duration kCatalogInterval = std::chrono::seconds(10);
+constexpr Duration kSenderInterval = std::chrono::seconds(5);
 constexpr Duration kCatalogCheckDelay = std::chrono::seconds(1);
 // The server sends each message by itself. A pause lets one system call receive many.
 constexpr Duration kReceivePause = std::chrono::milliseconds(1);
@@ -45,7 +46,7 @@ Error SlotReader::explain_lost_slot() {
   return other_reader(position_.slot);
 }
 
-Status SlotReader::start() {
+Status SlotReader::acquire() {
   WEIR_TRY_ASSIGN(const Continuation before,
                   check_continuity(ports_.sql, ports_.replication, position_));
   // Such a database accepts any bytes, and one row that is not UTF-8 would end the stream for good.
@@ -72,6 +73,25 @@ Status SlotReader::start() {
   position_.lsn = slot->confirmed;
   awaits_last_commit_ = position_.last_commit.lsn >= slot->confirmed;
   retained_bytes_ = slot->retained_bytes;
+  return {};
+}
+
+// A transaction that was open while a table was published can leave the sender with the earlier
+// catalog. The stream has passed those now, and a new sender skips them. Whatever the old one has
+// withheld must be visible to the copy.
+Status SlotReader::renew_stream() {
+  WEIR_TRY_ASSIGN(const bool is_affected, may_keep_stale_catalog(ports_.sql));
+  if (!is_affected) {
+    return {};
+  }
+  stop();
+  WEIR_TRY(ports_.reconnect());
+  copier_.await_open_transactions();
+  return acquire();
+}
+
+Status SlotReader::start() {
+  WEIR_TRY(acquire());
   catalog_due_ = system_clock().monotonic() + kCatalogInterval;
   WEIR_TRY_ASSIGN(end_mark_, emit_mark(ports_.sql));
   return check_standby();
@@ -89,6 +109,26 @@ Status SlotReader::check_standby() {
     ports_.problems.clear(SourceProblems::Kind::kStandby, "");
   }
   return {};
+}
+
+// Such a sender answers keepalives. A short wait is normal.
+Status SlotReader::check_withheld(MonotonicTime now) {
+  sender_due_ = now + std::min(kSenderInterval, ports_.options.timeout / 4);
+  WEIR_TRY_ASSIGN(const auto slots,
+                  awaited_standbys(ports_.sql, ports_.replication.server_process()));
+  if (!slots || !withheld_ || withheld_->second != position_.lsn) {
+    withheld_ = slots ? std::optional(std::pair(now, position_.lsn)) : std::nullopt;
+    ports_.problems.clear(SourceProblems::Kind::kWithheld, "");
+    return {};
+  }
+  const Error error(
+      Errc::kUnavailable,
+      fmt::format("PostgreSQL withholds all changes until the standbys of "
+                  "synchronized_standby_slots ({}) have them; start those standbys, or remove "
+                  "their slots from that setting",
+                  *slots));
+  ports_.problems.set(SourceProblems::Kind::kWithheld, "", error);
+  return now - withheld_->first >= ports_.options.timeout ? error : Status();
 }
 
 bool SlotReader::is_caught_up() const {
@@ -157,6 +197,9 @@ Status SlotReader::sweep(const ImportedTable& table, ImportWriter& out) {
 }
 
 Status SlotReader::work_between_transactions(ImportWriter& out, MonotonicTime now) {
+  if (copier_.take_arrival()) {
+    return renew_stream();
+  }
   if (now >= catalog_due_ || tables_.has_doubts()) {
     return check_catalog(out, now);
   }
@@ -186,6 +229,7 @@ Result<bool> SlotReader::read(ImportWriter& out, Duration timeout) {
   if (copier_.is_appending()) {
     return append(out);
   }
+  WEIR_TRY(now >= sender_due_ ? check_withheld(now) : Status());
   for (int count = 1; transaction_ || now < commit_due_; ++count) {
     if (now >= deadline && count > 1) {
       return false;

@@ -4,9 +4,11 @@
 
 #include <weir/import/postgres_source.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace weir::importing {
 
@@ -21,6 +23,7 @@ class SlotReader {
     const PostgresSourceOptions& options;
     Catalog& catalog;
     SourceProblems& problems;
+    std::function<Status()> reconnect;  // replaces `replication`
   };
 
   SlotReader(const Ports& ports, SourcePosition& position, TableSet& tables)
@@ -47,7 +50,10 @@ class SlotReader {
 
  private:
   Error explain_lost_slot();
+  Status acquire();
+  Status renew_stream();
   Status check_standby();
+  Status check_withheld(MonotonicTime now);
   Result<bool> append(ImportWriter& out);
   Status check_catalog(ImportWriter& out, MonotonicTime now);
   Status sweep(const ImportedTable& table, ImportWriter& out);
@@ -77,6 +83,9 @@ class SlotReader {
   MonotonicTime catalog_due_{};
   std::string end_mark_;  // empty once the stream has reached it
   std::uint64_t retained_bytes_ = 0;
+  // Since when the sender has been waiting for a standby at this position.
+  std::optional<std::pair<MonotonicTime, Lsn>> withheld_;
+  MonotonicTime sender_due_{};
 };
 
 }  // namespace weir::importing

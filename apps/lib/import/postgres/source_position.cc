@@ -1,9 +1,12 @@
 #include "apps/lib/import/postgres/source_position.h"
 
 #include <weir/runtime/crc32c.h>
+#include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
+
+#include <algorithm>
 
 namespace weir::importing {
 namespace {
@@ -169,22 +172,48 @@ TableDigest TableDigest::of(const PublishedTable& table) {
                              lists_partitions ? table.partitions : std::vector<TablePartition>()}};
 }
 
-std::string SourcePosition::encode() const {
-  json out = {{"postgres", kSourcePositionVersion},
-              {"slot", slot},
-              {"system", system_id},
-              {"timeline", timeline},
-              {"lsn", lsn},
-              {"commit", {last_commit.lsn, last_commit.time}},
-              {"horizon", horizon},
-              {"tables", json::object()}};
-  for (const auto& [topic, table] : tables) {
-    out["tables"][topic] = table_to_json(table);
-    if (table.prune_part || !table.lacking.empty()) {
-      out["postgres"] = kRepairingPositionVersion;
-    }
+// Topic names need no escapes.
+bool PositionEncoder::update(const std::string& topic, const TablePosition& table) {
+  std::string now = fmt::format(R"(,"{}":{})", topic, table_to_json(table).dump());
+  std::string& member = members_[topic];
+  if (now == member) {
+    return false;
   }
-  return out.dump();
+  joined_.erase(joined_.find(member), member.size()).insert(0, now);
+  member = std::move(now);
+  if (table.prune_part || !table.lacking.empty()) {
+    repairing_.insert(topic);
+  } else {
+    repairing_.erase(topic);
+  }
+  return true;
+}
+
+bool PositionEncoder::update_all(const SourcePosition& position) {
+  const auto is_gone = [&position](const auto& member) {
+    return !position.tables.contains(member.first);
+  };
+  bool has_changed = std::ranges::any_of(members_, is_gone);
+  if (has_changed) {
+    *this = {};
+  }
+  for (const auto& [topic, table] : position.tables) {
+    has_changed |= update(topic, table);
+  }
+  return has_changed;
+}
+
+std::string PositionEncoder::encode(const SourcePosition& position) const {
+  const std::string_view tables = std::string_view(joined_).substr(joined_.empty() ? 0 : 1);
+  std::string text = fmt::format(
+      R"({{"postgres":{},"slot":{},"system":{},"timeline":{},"lsn":{},"commit":[{},{}],)"
+      R"("horizon":{},"tables":{{)",
+      repairing_.empty() ? kSourcePositionVersion : kRepairingPositionVersion,
+      json_string(position.slot), json_string(position.system_id), position.timeline, position.lsn,
+      position.last_commit.lsn, position.last_commit.time, position.horizon);
+  text.reserve(text.size() + tables.size() + 2);
+  text.append(tables).append("}}");
+  return text;
 }
 
 Result<SourcePosition> SourcePosition::decode(const std::string& text) {

@@ -124,7 +124,6 @@ struct SourcePosition {
     friend bool operator==(const Commit&, const Commit&) = default;
   };
 
-  std::string encode() const;
   // Errors: kInvalidConfig.
   static Result<SourcePosition> decode(const std::string& text);
 
@@ -136,6 +135,22 @@ struct SourcePosition {
   Xid horizon =
       0;  // all transactions before it had ended when the catalog was compared; 0 if unknown
   std::map<std::string, TablePosition> tables;  // by topic
+};
+
+// Encodes a position at a cost that does not depend on the tables that stay as they are. The table
+// that has changed last comes first, so that the text keeps its end.
+class PositionEncoder {
+ public:
+  // These return whether anything has changed.
+  bool update(const std::string& topic, const TablePosition& table);
+  bool update_all(const SourcePosition& position);
+  // Requires: its tables were updated since they last changed.
+  std::string encode(const SourcePosition& position) const;
+
+ private:
+  std::map<std::string, std::string> members_;  // of the JSON object, by topic; each after a comma
+  std::string joined_;
+  std::set<std::string> repairing_;  // topics with work that 0.5 would forget
 };
 
 }  // namespace weir::importing

@@ -35,7 +35,7 @@ Result<std::string> emit_mark(Connection& sql) {
 }
 
 void TableCopier::restart() {
-  barrier_.reset();
+  await_open_transactions();
   table_ = 0;
   mark_.clear();
   has_stream_arrived_ = false;
@@ -48,7 +48,8 @@ Result<bool> TableCopier::is_ready(const ImportedTable& table, MonotonicTime now
   }
   WEIR_TRY_ASSIGN(const SourceSnapshot snapshot, SourceSnapshot::of(ports_.sql));
   if (ports_.streamed.are_seen_by(snapshot) &&
-      (has_stream_arrived_ || snapshot.sees_all_through(*barrier_))) {
+      (has_passed_barrier_ || snapshot.sees_all_through(*barrier_))) {
+    has_passed_barrier_ = true;
     waits_since_.reset();
     WEIR_TRY_ASSIGN(mark_, has_stream_arrived_ ? std::string() : emit_mark(ports_.sql));
     return has_stream_arrived_;
@@ -253,7 +254,7 @@ Result<bool> TableCopier::on_mark(std::string_view mark, ImportWriter& out, Time
     return false;
   }
   mark_.clear();
-  has_stream_arrived_ = true;
+  is_arrival_new_ |= !std::exchange(has_stream_arrived_, true);
   const ImportedTable* const table = ports_.tables.find(std::exchange(table_, 0));
   if (table == nullptr) {
     return true;

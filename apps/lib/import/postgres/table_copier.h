@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace weir::importing {
 
@@ -24,7 +25,7 @@ class TableCopier {
   struct Ports {
     Connection& sql;
     Catalog& catalog;
-    const TableSet& tables;
+    TableSet& tables;
     ValueTypes& types;
     StreamedTransactions& streamed;
     SourceProblems& problems;
@@ -37,6 +38,16 @@ class TableCopier {
   // their changes, or may have had them before a restart. Then the stream must reach the present,
   // because its older events may have rows as they were before DDL.
   void restart();
+  bool has_stream_arrived() const { return has_stream_arrived_; }
+  // Lets the open transactions end once more before the next chunk.
+  void await_open_transactions() {
+    barrier_.reset();
+    has_passed_barrier_ = false;
+  }
+  // Whether queries see every streamed transaction, for which it waits briefly.
+  Result<bool> await_streamed() { return ports_.streamed.await_visible(ports_.sql); }
+  // Returns true once each time that the stream has arrived.
+  bool take_arrival() { return std::exchange(is_arrival_new_, false); }
   // Reads a chunk, unless one is waiting or none is due. Call it between transactions. Returns
   // false if the catalog may have changed.
   Result<bool> step(ImportWriter& out, MonotonicTime now);
@@ -76,7 +87,9 @@ class TableCopier {
 
   const Ports ports_;
   std::optional<Xid> barrier_;  // a transaction that began after restart()
+  bool has_passed_barrier_ = false;
   bool has_stream_arrived_ = false;
+  bool is_arrival_new_ = false;
   MonotonicTime due_{};
   std::optional<MonotonicTime> waits_since_;
   bool has_warned_ = false;

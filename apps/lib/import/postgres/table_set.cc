@@ -3,6 +3,7 @@
 #include "apps/lib/import/postgres/table_sql.h"
 #include "apps/lib/import/postgres/topic_names.h"
 
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -10,12 +11,22 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 namespace weir::importing {
 namespace {
 
 using ProblemKind = SourceProblems::Kind;
+
+// The position holds the lacking keys of all tables. With more, the table that has most is copied.
+constexpr std::size_t kLackingBytesMax = 128U << 10U;
+
+std::size_t lacking_bytes_of(const ImportedTable* table) {
+  const std::set<std::string>& keys = table->position->lacking;
+  return std::transform_reduce(keys.begin(), keys.end(), std::size_t{0}, std::plus(),
+                               [](const std::string& key) { return key.size(); });
+}
 
 std::string new_topic_remedy(const std::string& topic) {
   return fmt::format(
@@ -40,11 +51,10 @@ KeyText key_text_of(const PublishedTable& table) {
 // Readers that convert keys would take the tombstone of a key in another form for the new row's.
 Status TableSet::open_topic(const std::string& topic, const PublishedTable& table,
                             ImportWriter& out) {
-  const TopicConfig config =
-      table.has_key()
-          ? TopicConfig{{"cleanup.policy", "compact"}, {"min.compaction.lag.ms", "604800000"}}
-          : TopicConfig{
-                {"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
+  TopicConfig config = table.has_key() ? TopicConfig{{"cleanup.policy", "compact"},
+                                                     {"min.compaction.lag.ms", "604800000"}}
+                                       : internal::keeping_all_records();
+  config.emplace("message.timestamp.type", "CreateTime");
   WEIR_TRY_ASSIGN(const bool has_records, out.open_topic(topic, config));
   const bool is_known = position_.tables.contains(topic);
   if (has_records && !is_known) {
@@ -139,7 +149,7 @@ void TableSet::plan_inserts(const ImportedTable& table, const KeepsRows& keeps_r
   if (position.copied && position_.last_commit.lsn >= position.copied->end) {
     position.copied.reset();
   }
-  if (position.has_gap) {
+  if (position.has_gap || (!position.copy && may_confuse_columns(position.digest, table.catalog))) {
     note_gap(table);
     return;
   }
@@ -162,6 +172,18 @@ void TableSet::plan_inserts(const ImportedTable& table, const KeepsRows& keeps_r
       (!position.copy && !keeps_inserts(table.catalog, position, keeps_rows, has_only_inserts))) {
     note_other_change(table);
   }
+}
+
+void TableSet::check_children(const ImportedTable& table) {
+  if (table.catalog.child_needs.empty()) {
+    problems_.clear(ProblemKind::kLacksChildren, table.topic);
+    return;
+  }
+  problems_.set(
+      ProblemKind::kLacksChildren, table.topic,
+      fmt::format("no topic has the rows of inheritance children of table {} that are not "
+                  "published; to give each its own topic, run: {}",
+                  table.catalog.text(), fmt::join(table.catalog.child_needs, " ")));
 }
 
 // Returns whether a copy begins or restarts.
@@ -225,7 +247,6 @@ Status TableSet::exclude_gone(const std::set<std::string>& published, ImportWrit
 
 Result<TableSet::Update> TableSet::update(ImportWriter& out) {
   const MonotonicTime began_at = system_clock().monotonic();
-  const std::string before = position_.encode();
   WEIR_TRY_ASSIGN(const SourceSnapshot snapshot, SourceSnapshot::of(sql_));
   WEIR_TRY_ASSIGN(std::vector<PublishedTable> published, catalog_.tables());
   const std::vector<std::string> topics = topics_of_tables(import_name_, published, position_);
@@ -237,6 +258,7 @@ Result<TableSet::Update> TableSet::update(ImportWriter& out) {
       ImportedTable& table = tables[published[i].oid];
       table = {topics[i], published[i], &position_.tables.at(topics[i])};
       update.has_new_copy |= plan(table);
+      check_children(table);
       continue;
     }
     const Errc code = admitted.error().code();
@@ -246,10 +268,17 @@ Result<TableSet::Update> TableSet::update(ImportWriter& out) {
     exclude(topics[i], ProblemKind::kRefused, admitted.error());
   }
   tables_ = std::move(tables);
+  active_.clear();
+  for (const auto& [oid, table] : tables_) {
+    if (has_work(table)) {
+      active_.emplace(oid, &table);
+    }
+  }
   WEIR_TRY(exclude_gone({topics.begin(), topics.end()}, out));
   problems_.expire(ProblemKind::kRefused, began_at);
   update.has_new_catalog = published != published_;
-  update.has_changed = update.has_new_catalog || position_.encode() != before;
+  update.has_changed =
+      encoder_.update_all(position_) || (update.has_new_catalog && !published_.empty());
   published_ = std::move(published);
   position_.horizon = snapshot.oldest;
   return update;
@@ -260,34 +289,85 @@ Result<bool> TableSet::is_current() {
   return published == published_;
 }
 
+Result<bool> TableSet::has_same_columns(const ImportedTable& table) {
+  WEIR_TRY_ASSIGN(const std::vector<PublishedTable> now, catalog_.tables(table.catalog.oid));
+  return !now.empty() && !may_confuse_columns(table.position->digest, now.front());
+}
+
+Result<bool> TableSet::is_locked(const ImportedTable& table) {
+  WEIR_TRY_ASSIGN(const Rows locks, sql_.query("SELECT FROM pg_locks WHERE relation = $1 AND mode "
+                                               "= 'AccessExclusiveLock' AND granted",
+                                               {std::to_string(table.catalog.oid)}));
+  return locks.size() > 0;
+}
+
+// Counting again leaves room, so that it is rare.
+bool TableSet::add_lacking(const ImportedTable& table, const std::string& key) {
+  lacking_bytes_ += table.position->lacking.insert(key).second ? key.size() : 0;
+  if (lacking_bytes_ <= kLackingBytesMax) {
+    return true;
+  }
+  std::multimap<std::size_t, const ImportedTable*, std::greater<>> sizes;
+  lacking_bytes_ = 0;
+  for (const auto& [oid, other] : active_) {
+    lacking_bytes_ += sizes.emplace(lacking_bytes_of(other), other)->first;
+  }
+  auto largest = sizes.begin();
+  for (; lacking_bytes_ > kLackingBytesMax / 4 * 3; ++largest) {
+    plan_new_copy(largest->second->catalog, *largest->second->position,
+                  "too many of its events were incomplete");
+    lacking_bytes_ -= largest->first;
+  }
+  return largest == sizes.begin();
+}
+
+std::string TableSet::encode_position() {
+  for (const auto& [oid, table] : active_) {
+    encoder_.update(table->topic, *table->position);
+  }
+  std::erase_if(active_, [this](const auto& table) { return !has_work(*table.second); });
+  return encoder_.encode(position_);
+}
+
+const ImportedTable* TableSet::find(std::uint32_t oid) {
+  if (const auto active = active_.find(oid); active != active_.end()) {
+    return active->second;
+  }
+  const auto found = tables_.find(oid);
+  return found == tables_.end() ? nullptr : active_[oid] = &found->second;
+}
+
+bool TableSet::has_work(const ImportedTable& table) const {
+  const TablePosition& position = *table.position;
+  return position.needs_reading() || position.sweep || position.has_doubts() ||
+         (position.copied && position_.lsn < position.copied->end);
+}
+
 bool TableSet::has_work() const {
-  return std::ranges::any_of(tables_, [this](const auto& table) {
-    const TablePosition& position = *table.second.position;
-    return (position.needs_reading() || position.sweep || position.has_doubts() ||
-            (position.copied && position_.lsn < position.copied->end)) &&
-           !problems_.is_unreadable(table.second.topic);
+  return std::ranges::any_of(active_, [this](const auto& table) {
+    return has_work(*table.second) && !problems_.is_unreadable(table.second->topic);
   });
 }
 
 bool TableSet::has_doubts() const {
-  return std::ranges::any_of(tables_,
-                             [](const auto& table) { return table.second.position->has_doubts(); });
+  return std::ranges::any_of(
+      active_, [](const auto& table) { return table.second->position->has_doubts(); });
 }
 
 const ImportedTable* TableSet::next_to_read(std::uint32_t previous, MonotonicTime now) const {
   const auto is_due = [&](const auto& table) {
-    return table.second.position->needs_reading() && problems_.may_read(table.second.topic, now);
+    return table.second->position->needs_reading() && problems_.may_read(table.second->topic, now);
   };
-  auto found = std::find_if(tables_.upper_bound(previous), tables_.end(), is_due);
-  found = found == tables_.end() ? std::ranges::find_if(tables_, is_due) : found;
-  return found == tables_.end() ? nullptr : &found->second;
+  auto found = std::find_if(active_.upper_bound(previous), active_.end(), is_due);
+  found = found == active_.end() ? std::ranges::find_if(active_, is_due) : found;
+  return found == active_.end() ? nullptr : found->second;
 }
 
 const ImportedTable* TableSet::next_to_sweep() const {
-  const auto found = std::ranges::find_if(tables_, [](const auto& table) {
-    return table.second.position->sweep && !table.second.position->copies_all();
+  const auto found = std::ranges::find_if(active_, [](const auto& table) {
+    return table.second->position->sweep && !table.second->position->copies_all();
   });
-  return found == tables_.end() ? nullptr : &found->second;
+  return found == active_.end() ? nullptr : found->second;
 }
 
 }  // namespace weir::importing

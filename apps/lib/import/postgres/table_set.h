@@ -31,7 +31,9 @@ class TableSet {
         sql_(sql),
         catalog_(catalog),
         position_(position),
-        problems_(problems) {}
+        problems_(problems) {
+    encoder_.update_all(position);
+  }
 
   struct Update {
     bool has_changed = false;  // the position
@@ -48,11 +50,19 @@ class TableSet {
   // Reports that a table without a key has changed otherwise than by inserts.
   void note_other_change(const ImportedTable& table);
 
-  // Null if the table is not imported, or not known yet.
-  const ImportedTable* find(std::uint32_t oid) const {
-    const auto found = tables_.find(oid);
-    return found == tables_.end() ? nullptr : &found->second;
-  }
+  // Notes that this row must be read. Returns false if the position then had too many such keys, so
+  // that a table is copied instead.
+  bool add_lacking(const ImportedTable& table, const std::string& key);
+  // Compares a table with the catalog at once, if the role may read only some of its columns. Returns
+  // false if a hidden column may have had the name and the place of a granted one.
+  Result<bool> has_same_columns(const ImportedTable& table);
+  // Whether a transaction holds the lock that DDL takes.
+  Result<bool> is_locked(const ImportedTable& table);
+  std::string encode_position();
+
+  // Null if the table is not imported, or not known yet. Its position may be changed until the next
+  // encode_position(), and for as long as it has work.
+  const ImportedTable* find(std::uint32_t oid);
   // Whether the stream alone does not make the topics equal the tables. Unreadable ones do not count.
   bool has_work() const;
   // Whether the stream has had something that the catalog must confirm.
@@ -64,6 +74,8 @@ class TableSet {
  private:
   Status admit(const std::string& topic, const PublishedTable& table, ImportWriter& out);
   Status open_topic(const std::string& topic, const PublishedTable& table, ImportWriter& out);
+  bool has_work(const ImportedTable& table) const;
+  void check_children(const ImportedTable& table);
   bool plan(const ImportedTable& table);
   void plan_inserts(const ImportedTable& table, const KeepsRows& keeps_rows);
   void exclude(const std::string& topic, SourceProblems::Kind kind, const Error& error);
@@ -76,6 +88,10 @@ class TableSet {
   SourceProblems& problems_;
   std::vector<PublishedTable> published_;
   std::map<std::uint32_t, ImportedTable> tables_;
+  // Those that have work or were found since the position was encoded. The others cost nothing.
+  std::map<std::uint32_t, const ImportedTable*> active_;
+  PositionEncoder encoder_;
+  std::size_t lacking_bytes_ = SIZE_MAX / 2;  // at least those of all tables' lacking keys
 };
 
 }  // namespace weir::importing

@@ -50,6 +50,7 @@ inline constexpr std::string_view kSessionSettings =
     "SELECT set_config('lc_monetary', CASE scale(1::money::numeric) WHEN 2 THEN 'C' "
     "ELSE current_setting('lc_monetary') END, false); "
     "SET standard_conforming_strings = on; SET row_security = on; SET idle_session_timeout = 0; "
-    "SET idle_in_transaction_session_timeout = 0";
+    "SET idle_in_transaction_session_timeout = 0; "
+    "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout'";
 
 }  // namespace weir::importing

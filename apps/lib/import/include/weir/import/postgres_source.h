@@ -18,6 +18,9 @@ struct PostgresSourceOptions {
   std::string publication = "weir";  ///< The publication, which selects the tables.
   /// A connection attempt, a statement or a silence that takes longer counts as an outage.
   Duration timeout = std::chrono::seconds(60);
+  /// The name of the replication slot, which only this import may read. An existing one is taken
+  /// over. By default, the name has a random part.
+  std::string slot = {};
 };
 
 /// Creates a source that copies each table of a publication to the compacted topic

@@ -22,9 +22,10 @@ class ImportWriter {
   virtual ~ImportWriter() = default;
 
   /// Creates a topic with these settings unless it exists. Returns whether it has ever had records.
+  /// An existing topic whose cleanup policy or retention would lose more than these is corrected.
   ///
-  /// Errors: `kOffsetOutOfRange` if it was deleted or restored since the import last wrote to it;
-  /// `kInvalidConfig` if it has `weir.durability=memory`.
+  /// Errors: `kOffsetOutOfRange` if it was deleted or restored since the import last wrote to it,
+  /// or has lost rows; `kInvalidConfig` if it has `weir.durability=memory` or cannot be corrected.
   virtual Result<bool> open_topic(const std::string& topic, const TopicConfig& config) = 0;
   /// Writes a record to the partition of its key, or to partition 0 if it has none. A topic that is
   /// not open is opened with unlimited retention.
@@ -81,7 +82,8 @@ class ImportSource {
   virtual Status open(const std::string& import_name,
                       const std::optional<std::string>& position) = 0;
   /// Writes records, and waits up to `timeout` if there are none. If it returns a position, the
-  /// import commits it with all records that were written since the previous one.
+  /// import commits it with all records that were written since the previous one. Of a long
+  /// position, an end that does not change is not stored each time.
   virtual Result<std::optional<std::string>> read(ImportWriter& out, Duration timeout) = 0;
   /// Returns whether it has returned a position after everything that it held at `open()`.
   virtual bool is_caught_up() const = 0;
