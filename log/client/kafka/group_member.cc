@@ -14,8 +14,6 @@ namespace {
 constexpr std::string_view kCooperativeSticky = "cooperative-sticky";
 constexpr Duration kLeaveTimeout = std::chrono::seconds(3);
 constexpr Duration kLeavePoll = std::chrono::milliseconds(10);
-// The default of AppOptions. Like that of GroupOptions, it yields to a client property.
-constexpr Duration kPipelineSessionTimeout = std::chrono::seconds(10);
 
 // As in Java, a list that includes an eager assignor rebalances eagerly.
 std::string strategy_of(const std::vector<std::string>& assignors) {
@@ -43,9 +41,9 @@ ClientSpec member_spec(const std::string& group, const GroupOptions& options) {
   spec.required = {{"group.id", group},
                    {"partition.assignment.strategy", strategy_of(options.assignors)},
                    {Subscription::kRefreshProperty, "-1"}};
-  const GroupOptions unset;
+  const GroupOptions unset;  // a default yields to a client property
   const bool is_default_session = options.session_timeout == unset.session_timeout ||
-                                  options.session_timeout == kPipelineSessionTimeout;
+                                  options.session_timeout == internal::kDefaultSessionTimeout;
   (is_default_session ? spec.defaults : spec.required)
       .emplace("session.timeout.ms", std::to_string(session_ms));
   const bool is_default_interval = options.max_poll_interval == unset.max_poll_interval ||

@@ -1,5 +1,6 @@
 #include "log/client/kafka/kafka_sink.h"
 
+#include <weir/runtime/internal/session_poll_interval.h>
 #include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
@@ -43,7 +44,8 @@ Duration delivery_timeout_of(const SinkOptions& options, const ClientConfig& con
   std::from_chars(session.data(), session.data() + session.size(), session_ms);
   const bool follows_session =
       session_ms > 0 &&
-      options.delivery_timeout == delivery_timeout_within(GroupOptions().session_timeout);
+      (options.delivery_timeout == delivery_timeout_within(GroupOptions().session_timeout) ||
+       options.delivery_timeout == delivery_timeout_within(internal::kDefaultSessionTimeout));
   return follows_session ? delivery_timeout_within(std::chrono::milliseconds(session_ms))
                          : options.delivery_timeout;
 }
