@@ -152,7 +152,7 @@ Status LanesRunner::open() {
                          .before_commit = core_.environment().before_commit,
                          .while_draining = [this] { return order_->step(); },
                          .logs_dead_letters = core_.environment().logs_dead_letters,
-                         .drops_tombstones = !lanes.lanes->accepts_null_value};
+                         .is_replay = lanes.lanes->is_replay};
   SessionHandlers handlers = lanes_handlers(lanes, dropped_);
   if (handlers.blocking) {
     handlers.blocking = [this, handle = std::move(handlers.blocking)](const SessionRecord& record,

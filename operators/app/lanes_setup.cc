@@ -81,6 +81,7 @@ SessionRecord as_replayed(SessionRecord record) {
 SessionTask run_lane_coroutine(const LanesStage& stage, const SessionRecord& record,
                                AsyncSessionContext& session, std::atomic<std::uint64_t>& dropped) {
   if (drop_if_null(stage, record, dropped)) {
+    session.add_calls(-1);
     co_return Outcome::ok();
   }
   const SessionRecord given = stage.is_replay ? as_replayed(record) : record;
@@ -135,6 +136,9 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
     options.dead_letter_topic = app.dead_letter_topic;
   }
   set_batch_options(*lanes.lanes, options.lanes);
+  if (lanes.lanes->is_replay) {
+    options.lanes.rate_max = options.lanes.tenant_rate_max = 0;
+  }
   set_serde_options(plan, sub_topology, app, options);
   options.classify = [classify = options.classify ? options.classify : retry_thrown,
                       on_exhausted =
@@ -154,6 +158,7 @@ SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>
   return {.blocking = [stage = lanes.lanes, &dropped](const SessionRecord& record,
                                                       SessionContext& session) {
     if (drop_if_null(*stage, record, dropped)) {
+      session.add_calls(-1);
       return Outcome::ok();
     }
     return as_of_the_handler(stage->is_replay ? stage->handler(as_replayed(record), session)

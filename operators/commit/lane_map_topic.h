@@ -16,8 +16,9 @@ std::string lane_map_topic_of(const std::string& group, const std::string& topic
 // The name of that checksum in CommitMetadata::processors.
 inline constexpr const char* kLaneMapChecksumEntry = "session-lane-map";
 inline constexpr ByteView kLaneMapKey = "map";
-// More than any lane map that the dispatcher makes, so that none is ever cut short.
-inline constexpr std::size_t kLaneMapBytesMax = 256U << 10U;
+// More than any lane map that the dispatcher makes, so that none is ever cut short, and less than
+// the default max.message.bytes.
+inline constexpr std::size_t kLaneMapBytesMax = 960U << 10U;
 
 // Takes the lane map out of `metadata` and leaves its checksum. Empty: there was none.
 std::string take_lane_map(CommitMetadata& metadata);

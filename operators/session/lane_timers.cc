@@ -1,9 +1,12 @@
 #include <weir/operators/internal/lane_timers.h>
 #include <weir/runtime/endian.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -48,11 +51,42 @@ Outcome blame_timer(Outcome outcome, Timestamp time) {
   return outcome;
 }
 
+// How far apart the timestamps of a batch may be. A timer that its handler sets must not be due
+// within it, but is known only afterwards, so the shortest delay so far stands in for it.
+//
+// Threading: thread-safe.
+class BatchSpan {
+ public:
+  std::int64_t limit_ms() const {
+    const std::int64_t delay_ms = shortest_delay_ms_;
+    return delay_ms == INT64_MAX ? 0 : std::min(delay_ms - 1, kSpanMaxMs);
+  }
+  void note_timer(std::int64_t delay_ms) {
+    std::int64_t known = shortest_delay_ms_;
+    while (delay_ms < known && !shortest_delay_ms_.compare_exchange_weak(known, delay_ms)) {
+    }
+  }
+  bool is_first_miss() { return !has_missed_.exchange(true); }
+
+ private:
+  static constexpr std::int64_t kSpanMaxMs = 1'000;
+
+  std::atomic<std::int64_t> shortest_delay_ms_{INT64_MAX};
+  std::atomic<bool> has_missed_{false};
+};
+
+// What all attempts of the lanes have in common.
+struct LaneTimerSetup {
+  TimerClock clock;
+  SessionHandler on_timer;
+  std::shared_ptr<BatchSpan> span = std::make_shared<BatchSpan>();  // copies of a handler share it
+};
+
 // The timers during one attempt. Borrows its arguments.
 class TimedAttempt {
  public:
-  TimedAttempt(const SessionRecord& record, SessionContext& session)
-      : record_(record), session_(session) {}
+  TimedAttempt(const LaneTimerSetup& setup, const SessionRecord& record, SessionContext& session)
+      : setup_(setup), record_(record), session_(session) {}
 
   // The header has the application id, with which the names of the internal topics start.
   bool is_wake_up() const {
@@ -61,12 +95,15 @@ class TimedAttempt {
            record_.partition.topic.starts_with(std::string(sender->view_or_empty()) + "-");
   }
 
-  Outcome fire_due(TimerClock clock, const SessionHandler& on_timer) {
-    Timestamp limit = clock == TimerClock::kEventTime ? record_.record.timestamp : kNoTimestamp;
+  Outcome fire_due() {
+    Timestamp limit = has_event_time() ? record_.record.timestamp : kNoTimestamp;
     if (is_wake_up()) {
       limit = load_be<Timestamp>(record_.record.value.view().data());
     }
-    Result<Outcome> outcome = fire_until(limit, on_timer);
+    Result<Outcome> outcome = fire_until(limit);
+    if (is_wake_up() || !outcome.ok() || outcome->kind != Outcome::Kind::kOk) {
+      session_.add_calls(-1);  // the handler does not run
+    }
     return outcome.ok() ? *std::move(outcome) : refused(std::move(outcome).error());
   }
 
@@ -81,7 +118,9 @@ class TimedAttempt {
   }
 
  private:
-  Result<Outcome> fire_until(Timestamp limit, const SessionHandler& on_timer) {
+  bool has_event_time() const { return setup_.clock == TimerClock::kEventTime; }
+
+  Result<Outcome> fire_until(Timestamp limit) {
     WEIR_TRY_ASSIGN(LaneTimes times, read_lane_times(session_));
     requested_ = times;
     for (std::size_t fired = 0; !times.empty() && times.front() <= limit; ++fired) {
@@ -90,7 +129,7 @@ class TimedAttempt {
         return is_wake_up() ? Outcome::ok() : Outcome::stop(too_many_firings());
       }
       WEIR_TRY(cancel_lane_timer(session_, time));
-      if (Outcome outcome = fire(time, on_timer); outcome.kind != Outcome::Kind::kOk) {
+      if (Outcome outcome = fire(time); outcome.kind != Outcome::Kind::kOk) {
         return blame_timer(std::move(outcome), time);
       }
       WEIR_TRY_ASSIGN(times, read_lane_times(session_));
@@ -101,7 +140,36 @@ class TimedAttempt {
                                  time, times.front()));
       }
     }
+    pending_ = std::move(times);
+    limit_batch();
     return Outcome::ok();
+  }
+
+  void limit_batch() {
+    const Timestamp end = pending_.empty() ? INT64_MAX : pending_.front();
+    const std::int64_t span_ms = has_event_time() ? setup_.span->limit_ms() : INT64_MAX;
+    for (const RecordView* record : session_.waiting()) {
+      const Timestamp earliest = std::min(earliest_, record->timestamp);
+      const Timestamp latest = std::max(latest_, record->timestamp);
+      if (record->timestamp >= end || latest - earliest > span_ms) {
+        break;
+      }
+      earliest_ = earliest;
+      latest_ = latest;
+      ++batched_;
+    }
+    session_.limit_waiting(batched_);
+  }
+
+  // The handler has set the timer.
+  void note_timer(Timestamp time) {
+    setup_.span->note_timer(time - latest_);
+    if (batched_ > 0 && time - latest_ <= latest_ - earliest_ && setup_.span->is_first_miss()) {
+      WEIR_WARN(
+          "a timer may have had to fire between the records of the batch at offset {} of {}; later "
+          "batches are shorter, and session.batch.records.max=1 rules this out",
+          record_.record.offset.value(), record_.partition.to_string());
+    }
   }
 
   Error too_many_firings() const {
@@ -112,19 +180,23 @@ class TimedAttempt {
                     kLaneFiringsMax, record_.record.offset.value(), record_.partition.to_string())};
   }
 
-  Outcome fire(Timestamp time, const SessionHandler& on_timer) {
+  Outcome fire(Timestamp time) {
+    session_.add_calls(1);
     const RecordView timer{record_.record.key, ByteView(""), record_.record.offset, time, {}};
     const std::string event_id = fmt::format("{}/timer/{}/{}", record_.partition.topic, time,
                                              record_.record.key.view_or_empty());
-    return on_timer({record_.partition, timer, record_.session, record_.attempt, event_id,
-                     record_.fence, record_.trace, record_.is_replay},
-                    session_);
+    return setup_.on_timer({record_.partition, timer, record_.session, record_.attempt, event_id,
+                            record_.fence, record_.trace, record_.is_replay},
+                           session_);
   }
 
   // A request has timestamp 0, so that it does not advance the time of the clock's task.
   Status request_wake_ups() {
     WEIR_TRY_ASSIGN(const LaneTimes times, read_lane_times(session_));
     for (const Timestamp time : times) {
+      if (has_event_time() && !is_wake_up() && !std::ranges::binary_search(pending_, time)) {
+        note_timer(time);
+      }
       if (!std::ranges::binary_search(requested_, time)) {
         char value[sizeof(Timestamp)];
         store_be(value, time);
@@ -137,16 +209,20 @@ class TimedAttempt {
     return {};
   }
 
+  const LaneTimerSetup& setup_;
   const SessionRecord& record_;
   SessionContext& session_;
   LaneTimes requested_;
+  LaneTimes pending_;        // when the handler starts
+  std::size_t batched_ = 0;  // records after the first
+  Timestamp earliest_ = record_.record.timestamp;
+  Timestamp latest_ = record_.record.timestamp;
 };
 
-SessionTask run_timed_coroutine(const AsyncSessionHandler& handler, TimerClock clock,
-                                const SessionHandler& on_timer, const SessionRecord& record,
-                                AsyncSessionContext& session) {
-  TimedAttempt attempt(record, session);
-  Outcome outcome = attempt.fire_due(clock, on_timer);
+SessionTask run_timed_coroutine(const AsyncSessionHandler& handler, const LaneTimerSetup& setup,
+                                const SessionRecord& record, AsyncSessionContext& session) {
+  TimedAttempt attempt(setup, record, session);
+  Outcome outcome = attempt.fire_due();
   if (outcome.kind == Outcome::Kind::kOk && !attempt.is_wake_up()) {
     outcome = co_await handler(record, session);
   }
@@ -181,16 +257,11 @@ Status cancel_lane_timer(SessionContext& session, Timestamp time) {
   return std::erase(times, time) == 0 ? Status() : write_lane_times(session, times);
 }
 
-Result<Timestamp> first_lane_timer(SessionContext& session) {
-  WEIR_TRY_ASSIGN(const LaneTimes times, read_lane_times(session));
-  return times.empty() ? INT64_MAX : times.front();
-}
-
 SessionHandler with_lane_timers(SessionHandler handler, TimerClock clock, SessionHandler on_timer) {
-  return [handler = std::move(handler), clock, on_timer = std::move(on_timer)](
+  return [handler = std::move(handler), setup = LaneTimerSetup{clock, std::move(on_timer)}](
              const SessionRecord& record, SessionContext& session) {
-    TimedAttempt attempt(record, session);
-    Outcome outcome = attempt.fire_due(clock, on_timer);
+    TimedAttempt attempt(setup, record, session);
+    Outcome outcome = attempt.fire_due();
     if (outcome.kind == Outcome::Kind::kOk && !attempt.is_wake_up()) {
       outcome = handler(record, session);
     }
@@ -200,9 +271,9 @@ SessionHandler with_lane_timers(SessionHandler handler, TimerClock clock, Sessio
 
 AsyncSessionHandler with_lane_timers(AsyncSessionHandler handler, TimerClock clock,
                                      SessionHandler on_timer) {
-  return [handler = std::move(handler), clock, on_timer = std::move(on_timer)](
+  return [handler = std::move(handler), setup = LaneTimerSetup{clock, std::move(on_timer)}](
              const SessionRecord& record, AsyncSessionContext& session) {
-    return run_timed_coroutine(handler, clock, on_timer, record, session);
+    return run_timed_coroutine(handler, setup, record, session);
   };
 }
 

@@ -24,7 +24,13 @@ class ScopedContext : public Base {
     scope_.use_value_type(name, layout);
   }
   bool has_expiring_state() const override { return scope_.has_ttl(); }
-  bool has_newer_record() const override { return scope_.has_newer_record(); }
+  bool has_newer_record() const override {
+    // Decoding a record changes nothing that the handler can see.
+    return scope_.has_newer_record(const_cast<ScopedContext&>(*this));  // NOLINT(*-const-cast)
+  }
+  void set_input_check(InputCheck check) override { scope_.set_input_check(check); }
+  void limit_waiting(std::size_t count) override { scope_.limit_waiting(count); }
+  void add_calls(int count) override { scope_.add_calls(count); }
   std::span<const RecordView* const> waiting() const override { return scope_.waiting(); }
   void take_waiting(std::size_t count) override { scope_.take_waiting(count); }
   Status emit(std::uint32_t output, const RecordRef& record) override {

@@ -8,12 +8,14 @@
 #include "operators/session/session_guards.h"
 
 #include <weir/operators/internal/lane_timers.h>
+#include <weir/runtime/internal/record_copy.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/session_hash.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
 #include <utility>
 
@@ -31,19 +33,61 @@ bool is_new_input(const RecordView& record) {
          !(has(kLaneWakeHeader) || has(kRedriveCount) || has(kQuarantineTicket));
 }
 
-bool is_new_value(const RecordView& record) {
-  return !record.value.is_null() && is_new_input(record);
+void warn_of_replay(const SessionShared& shared) {
+  if (!shared.has_warned_of_replay.exchange(true)) {
+    WEIR_WARN(
+        "results can differ from the live run's, where they depended on the duration of calls: in "
+        "a replay, has_newer_record() is false and a batch spans at most session.batch.wait.ms "
+        "group={}",
+        shared.options.group);
+  }
 }
 
 }  // namespace
 
+// A serde's failure belongs to the attempt of that record, not to this one.
+bool SessionEffects::Scope::reaches_handler(const RecordView& record, SessionContext& context) {
+  std::optional<Outcome> admission = admission_;
+  bool is_input = false;
+  try {
+    is_input = input_check_({partition_->source, record, attempt_.session, 1, {}, {}}, context);
+  } catch (...) {
+    is_input = false;
+  }
+  admission_ = std::move(admission);
+  return is_input;
+}
+
 // A handler may give up its record for a newer one, so only those count that it is going to get.
-bool SessionEffects::Scope::has_newer_record() const {
-  const auto counts = shared_->host.drops_tombstones ? is_new_value : is_new_input;
-  return runs_ != nullptr &&
-         (std::ranges::any_of(attempt_.waiting.subspan(taken_),
-                              [&](const RecordView* record) { return counts(*record); }) ||
-          runs_->has_queued(attempt_.run, counts));
+bool SessionEffects::Scope::has_newer_record(SessionContext& context) {
+  if (runs_ == nullptr) {
+    return false;
+  }
+  if (shared_->host.is_replay) {
+    warn_of_replay(*shared_);
+    return false;
+  }
+  while (newer_ <= last_offset()) {
+    // A copy, because a serde must not run under the engine's lock.
+    RecordBlock next;
+    const auto copy_if_next = [&](const RecordView& record) {
+      if (record.offset <= checked_ || !is_new_input(record)) {
+        return false;
+      }
+      next = copy_record(record);
+      return true;
+    };
+    if (std::ranges::none_of(attempt_.waiting.subspan(taken_),
+                             [&](const RecordView* record) { return copy_if_next(*record); }) &&
+        !runs_->find_queued(attempt_.run, copy_if_next)) {
+      return false;
+    }
+    checked_ = next.records.front().offset;
+    if (input_check_ == nullptr || reaches_handler(next.records.front(), context)) {
+      newer_ = checked_;
+    }
+  }
+  return true;
 }
 
 std::span<const RecordView* const> SessionEffects::Scope::waiting() const {
@@ -235,12 +279,24 @@ SessionEffects::Scope SessionEffects::begin_attempt(const Attempt& attempt) {
   WEIR_ASSERT(cached != nullptr);  // on_assigned() comes before the first attempt
   Scope scope(shared_, contexts_, cached, attempt, runs_);
   if (!attempt.waiting.empty() && is_new_input(*attempt.record)) {
-    const auto end = std::ranges::find_if(attempt.waiting, [&](const RecordView* record) {
-      return !is_new_input(*record) || cached->awaits_turn(*record, attempt.session);
-    });
-    scope.offered_ = static_cast<std::uint16_t>(end - attempt.waiting.begin());
+    scope.offered_ = static_cast<std::uint16_t>(count_offered(attempt, *cached));
   }
   return scope;
+}
+
+// In a replay all records wait, so their timestamps have to tell which ones came together.
+std::size_t SessionEffects::count_offered(const Attempt& attempt,
+                                          const SessionPartition& partition) const {
+  const bool is_replay = shared_.host.is_replay;
+  if (is_replay) {
+    warn_of_replay(shared_);
+  }
+  const std::int64_t wait_ms = shared_.options.lanes.batch_wait / std::chrono::milliseconds(1);
+  const auto end = std::ranges::find_if(attempt.waiting, [&](const RecordView* record) {
+    return !is_new_input(*record) || partition.awaits_turn(*record, attempt.session) ||
+           (is_replay && std::abs(record->timestamp - attempt.record->timestamp) > wait_ms);
+  });
+  return static_cast<std::size_t>(end - attempt.waiting.begin());
 }
 
 Status SessionEffects::check_writes(const Scope& scope) const {
@@ -288,19 +344,22 @@ bool SessionEffects::add_pending(Scope& scope) {
   return is_added;
 }
 
-void SessionEffects::discard(const Scope& scope) {
+void SessionEffects::note_end(const Scope& scope) {
   step_ = scope.step_;
   taken_ = scope.taken_;
+  calls_ = static_cast<std::uint16_t>(scope.calls_);
   redriven_ = scope.redriven_;
+}
+
+void SessionEffects::discard(const Scope& scope) {
+  note_end(scope);
   if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
     refusal_ = scope.admission_;
   }
 }
 
 Status SessionEffects::promote(Scope scope) {
-  step_ = scope.step_;
-  taken_ = scope.taken_;
-  redriven_ = scope.redriven_;
+  note_end(scope);
   if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
     discard(scope);
     return scope.admission_->cause;

@@ -5,6 +5,7 @@
 
 #include <weir/runtime/lanes.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <forward_list>
 #include <memory>
@@ -35,7 +36,13 @@ class SessionEffects {
         note_serde_failure(used.error());
       }
     }
-    bool has_newer_record() const;
+    // `context` is the one of this scope.
+    bool has_newer_record(SessionContext& context);
+    void set_input_check(InputCheck check) { input_check_ = check; }
+    void limit_waiting(std::size_t count) {
+      offered_ = static_cast<std::uint16_t>(std::min<std::size_t>(offered_, count));
+    }
+    void add_calls(int count) { calls_ += count; }
     std::span<const RecordView* const> waiting() const;
     void take_waiting(std::size_t count);
     const std::shared_ptr<SessionPartition>& partition() const { return partition_; }
@@ -73,6 +80,7 @@ class SessionEffects {
           partition_(std::move(partition)),
           attempt_(attempt) {}
     std::optional<Outcome> judge_quarantine();
+    bool reaches_handler(const RecordView& record, SessionContext& context);
     Offset last_offset() const {
       return (taken_ == 0 ? attempt_.record : attempt_.waiting[taken_ - 1U])->offset;
     }
@@ -95,6 +103,10 @@ class SessionEffects {
     std::uint16_t offered_ = 0;                   // of Attempt::waiting
     std::uint16_t taken_ = 0;                     // of waiting()
     std::shared_ptr<const RecordView> redriven_;  // with its original offset
+    int calls_ = 1;
+    InputCheck input_check_ = nullptr;  // null: the handler takes every record
+    Offset newer_ = kNoOffset;          // of a record that has passed that check
+    Offset checked_ = kNoOffset;        // of the last one that was checked
   };
 
   // `shared` outlives it.
@@ -116,10 +128,14 @@ class SessionEffects {
   std::shared_ptr<const ReplayStep> take_step() { return std::move(step_); }
   // Outcome::taken of the scope that has just ended.
   std::uint16_t taken() const { return taken_; }
+  // And its Outcome::calls.
+  std::uint16_t calls() const { return calls_; }
   // Call before the worker becomes idle, so that it keeps no revoked store in memory.
   void release_partitions() { cached_.clear(); }
 
  private:
+  std::size_t count_offered(const Attempt& attempt, const SessionPartition& partition) const;
+  void note_end(const Scope& scope);
   Status check_writes(const Scope& scope) const;
   Status route_outputs(Scope& scope) const;
   // False: the record was skipped.
@@ -133,6 +149,7 @@ class SessionEffects {
   std::shared_ptr<const ReplayStep> step_;
   LaneRuns* runs_ = nullptr;
   std::uint16_t taken_ = 0;
+  std::uint16_t calls_ = 1;
   std::shared_ptr<const RecordView> redriven_;  // of the last scope, whose span ends after it
 };
 

@@ -33,7 +33,7 @@ struct SessionHost {
   std::function<Status()> before_commit = {};
   std::function<Status()> while_draining = {};  // as in SessionEngine::Parts
   bool logs_dead_letters = true;
-  bool drops_tombstones = false;       // before they reach the handler
+  bool is_replay = false;
   const Lease* query_lease = nullptr;  // set by the processor; see StoreRegistry::publish()
 };
 

@@ -61,8 +61,9 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
     if (has_transactions()) {
       lanes.writes_lane_map = true;  // what is committed ahead must be named until it is passed
     }
-    if (lanes.batch_records_max > 1) {
-      shared_.options.transaction = SessionTransaction::kBulk;  // a prefix would split batches
+    // A prefix would split batches, and make all tenants wait for the slowest.
+    if (lanes.batch_records_max > 1 || lanes.tenant_rate_max > 0) {
+      shared_.options.transaction = SessionTransaction::kBulk;
     }
     const bool has_default_interval = lanes.commit_interval == SessionOptions().commit_interval;
     if (is_exactly_once() && has_default_interval && shared_.host.application_id.empty()) {
@@ -195,7 +196,7 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   std::unique_ptr<CheckedGroup> group_;
   std::unique_ptr<FamilySource> source_;
   std::unique_ptr<RedriveSource> redrives_;
-  std::unique_ptr<RecordSource> spill_source_;  // not with session.hot=pause
+  std::unique_ptr<RecordSource> spill_source_;  // null if nothing can spill
   std::unique_ptr<SessionWriter> writer_;       // until the engine takes it
   // By number, until they are restored; workers and queries do not see them.
   std::map<std::uint32_t, std::shared_ptr<SessionPartition>> restoring_;
@@ -224,7 +225,7 @@ SourceOptions SessionProcessorImpl::source_options() const {
 }
 
 GroupOptions SessionProcessorImpl::member_options() const {
-  GroupOptions member = options().member.value_or(GroupOptions());
+  GroupOptions member = member_options_of(options());
   member.prefers_cooperative = true;
   if (member.client_id.empty() && !shared_.host.process_id.empty()) {
     // Tells the other members which transactional id to fence if this process dies.
@@ -236,8 +237,9 @@ GroupOptions SessionProcessorImpl::member_options() const {
 
 Result<std::unique_ptr<Group>> SessionProcessorImpl::make_member(
     const std::vector<SessionInput>& inputs) {
-  GroupOptions chosen =
-      options().member.has_value() || backend_.is_shared() ? member_options() : GroupOptions();
+  GroupOptions chosen = options().member.has_value() || backend_.is_shared()
+                            ? member_options()
+                            : member_options_of(options());
   if (chosen.max_poll_interval == GroupOptions().max_poll_interval) {
     chosen.max_poll_interval = kSessionMaxPollInterval;
   }
@@ -463,7 +465,7 @@ Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
     return log.high_watermark;
   };
-  if (options().lanes.hot != HotSession::kPause) {
+  if (options().lanes.hot != HotSession::kPause || options().lanes.tenant_rate_max > 0) {
     // Of what it reads only one session's records are taken: small pieces.
     SourceOptions rereading = source_options();
     rereading.poll_bytes_max = rereading.partition_bytes_max = kSpillPollBytes;

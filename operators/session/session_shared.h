@@ -6,6 +6,7 @@
 #include "operators/session/session_topics.h"
 #include "operators/task/serde_outages.h"
 
+#include <weir/runtime/internal/session_poll_interval.h>
 #include <weir/runtime/lease.h>
 
 #include <array>
@@ -17,6 +18,14 @@ namespace weir::internal {
 
 // How long a record waits after a serde outage.
 inline constexpr Duration kSessionSerdeBackoff = std::chrono::seconds(1);
+
+// The settings of the processor's group member. By default, its partitions move as soon after a
+// crash as the tasks of a pipeline.
+inline GroupOptions member_options_of(const SessionProcessorOptions& options) {
+  GroupOptions defaults;
+  defaults.session_timeout = kDefaultSessionTimeout;
+  return options.member.value_or(defaults);
+}
 
 // Counters of all workers. Threading: thread-safe.
 struct SessionCounters {
@@ -42,6 +51,7 @@ struct SessionShared {
   SerdeEnvironment serdes;
   mutable SerdeOutages serde_outages;
   mutable std::atomic<bool> has_warned_of_context_keys{false};
+  mutable std::atomic<bool> has_warned_of_replay{false};
   SessionHandlers handlers;
   SessionHost host;
   SessionTopics topics;

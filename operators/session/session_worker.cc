@@ -118,6 +118,7 @@ std::optional<TraceContext> SessionWorker::begin_span(const Attempt& attempt,
 
 Outcome SessionWorker::handle(Attempt attempt, SessionEffects::Scope& scope) {
   if (std::optional<Outcome> known = begin(attempt, scope)) {
+    scope.add_calls(-1);
     return *std::move(known);
   }
   attempt.record = &scope.record();
@@ -147,6 +148,7 @@ void SessionWorker::run(LaneRuns& runs) {
         outcome = *std::move(refusal);
       }
       outcome.taken = worker_.effects_.taken();
+      outcome.calls = worker_.effects_.calls();
       count_end(worker_.shared_.counters, outcome);
       worker_.spans_.end(run, outcome);
       if (const auto step = worker_.effects_.take_step()) {
@@ -189,6 +191,7 @@ void SessionWorker::run_async(LaneRuns& runs) {
   while (runs.next(attempt)) {
     SessionEffects::Scope scope = effects_.begin_attempt(attempt);
     if (std::optional<Outcome> known = begin(attempt, scope)) {
+      scope.add_calls(-1);
       end_attempt(runs, effects_, std::move(scope), attempt.run, *std::move(known));
     } else {
       attempt.record = &scope.record();

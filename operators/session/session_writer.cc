@@ -21,7 +21,7 @@ Result<std::unique_ptr<SessionWriter>> SessionWriter::open(Backend& backend,
     if (backend.is_shared()) {
       // A process that resumes after a pause must not send what it had queued.
       options.delivery_timeout =
-          delivery_timeout_within(shared.options.member.value_or(GroupOptions()).session_timeout);
+          delivery_timeout_within(member_options_of(shared.options).session_timeout);
     }
     WEIR_TRY_ASSIGN(auto sink, backend.make_sink(options));
     writer->direct_.emplace(std::move(sink), shared.options, shared.partitions, shared.clock);

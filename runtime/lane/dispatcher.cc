@@ -19,7 +19,7 @@ constexpr std::uint64_t kAdmittedRecords = 32;
 
 Dispatcher::Dispatcher(const DispatchOptions& options)
     : options_(options),
-      slots_(options.workers),
+      tenants_(options.bytes_max, options.lanes_max),
       turns_(options.workers, options.alone_max, options.turn_max),
       outbox_(options.workers),
       under_way_(options.workers, 0),
@@ -45,7 +45,7 @@ void Dispatcher::assign(std::uint32_t number, const CommittedOffset& committed,
                                                       options_.window_max);
   partition.acked_version = partition.tracker->version();
   read_map(partition, committed, log_end);
-  ++assigned_;
+  tenants_.set_partitions(++assigned_);
   for (std::uint32_t worker = 0; worker < options_.workers; ++worker) {
     if (options_.mode == DispatchMode::kSpread || worker == worker_of(number, 0)) {
       send_command(worker, {.kind = ShardCommand::Kind::kOpen,
@@ -131,12 +131,12 @@ void Dispatcher::release(std::uint32_t number) {
   partition.crashes.clear();
   partition.watch.reset();
   partition.failing.clear();
-  drop_spilled(partition);
+  drop_spilled(number);
   partition.awaits_commit = false;
   partition.is_throttled = false;
   partition.pressed = 0;
   partition.is_paused = false;
-  --assigned_;
+  tenants_.set_partitions(--assigned_);
   command_workers(number, ShardCommand::Kind::kDetach);
 }
 
@@ -154,6 +154,9 @@ void Dispatcher::drop_block(std::uint32_t id) {
   WEIR_ASSERT(held.readers > 0);
   if (--held.readers == 0) {
     partitions_[held.partition].bytes -= held.bytes;
+    if (held.tenant.has_value()) {
+      tenants_.discharge({held.partition, *held.tenant}, held.bytes);
+    }
     blocks_.drop(id);
   }
 }
@@ -211,9 +214,11 @@ bool Dispatcher::dispatch(std::uint32_t number, Pending& pending, MonotonicTime 
     }
     if (tracker.full()) {
       partition.is_window_full = true;
+      note_overrun(partition);
       return false;
     }
     if (options_.keeps_batches_whole && exceeds_lane_map(partition, held, pending.next)) {
+      note_overrun(partition);
       return false;
     }
     route(number, partition, held, pending);
@@ -225,7 +230,8 @@ bool Dispatcher::exceeds_lane_map(const Partition& partition, const HeldBlock& h
                                   std::uint32_t index) const {
   std::uint64_t hash = 0;
   session_of(held, index, &hash);
-  return !partition.mapped.has_room_for(hash);
+  return !partition.mapped.has_room_for(hash, partition.tracker->commit_value(),
+                                        held.block.records[index].offset);
 }
 
 NullableBytes Dispatcher::session_of(const HeldBlock& held, std::uint32_t index,
@@ -284,21 +290,22 @@ std::vector<Delivery>& Dispatcher::outgoing(std::uint32_t worker) {
     delivery.crashes =
         std::max(delivery.crashes, partition.watch->admit(record.offset, delivery.hash));
   }
+  delivery.seq = static_cast<std::uint32_t>(*seq);
+  if (options_.spills_tenants) [[unlikely]] {
+    route_by_tenant(partition, *seq, delivery);
+    return;
+  }
   if (!partition.spilled.empty() && hold_back(partition, *seq, delivery.hash)) [[unlikely]] {
     return;
   }
-  delivery.seq = static_cast<std::uint32_t>(*seq);
   send(partition, held, delivery);
 }
 
 void Dispatcher::send(Partition& partition, HeldBlock& held, const Delivery& delivery) {
   ++held.readers;
-  if (options_.mode == DispatchMode::kSpread) {
-    slots_.sent(slot_of(delivery.hash));
-  }
   const std::uint32_t worker = options_.mode == DispatchMode::kLocal
                                    ? partition.local_worker
-                                   : slots_.worker(slot_of(delivery.hash));
+                                   : spread_worker(delivery.hash, options_.workers);
   outgoing(worker).push_back(delivery);
 }
 
@@ -363,9 +370,6 @@ void Dispatcher::finish_record(const Completion& completion, MonotonicTime now) 
   }
   if (completion.releases) {
     drop_block(completion.block);
-    if (options_.mode == DispatchMode::kSpread) {
-      slots_.returned(completion.slot);
-    }
   }
 }
 
@@ -506,7 +510,9 @@ std::uint8_t Dispatcher::pause_reasons(const Partition& partition) const {
   // takes too little time to pause for it.
   const bool is_congested = !partition.pending.empty() && !partition.is_window_full &&
                             !is_uncommitted && !partition.awaits_claim();
-  const bool is_spilled = is_spill_full_ && !partition.spilled.empty();
+  const auto number = static_cast<std::uint32_t>(&partition - partitions_.data());
+  const bool is_spilled =
+      is_spill_full_ && (!partition.spilled.empty() || tenants_.records(number) > 0);
   return static_cast<std::uint8_t>(reason(is_over, PauseReason::kHandOver) |
                                    reason(is_congested, PauseReason::kWorkers) |
                                    reason(partition.pressed > 0, PauseReason::kStash) |
@@ -535,6 +541,9 @@ std::vector<PauseChange> Dispatcher::pauses() {
     // Wide hysteresis: a pause costs a remote client what it has prefetched (2.10).
     if (partition.tracker->window() <= options_.window_max / 4 * 3) {
       partition.is_window_full = false;
+    }
+    if (is_spill_full_) {
+      note_overrun(partition);
     }
     const bool wanted = pause_reasons(partition) != 0;
     if (wanted != partition.is_paused) {

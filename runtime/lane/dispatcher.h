@@ -7,20 +7,22 @@
 #include "runtime/lane/held_records.h"
 #include "runtime/lane/lane_map_window.h"
 #include "runtime/lane/lane_messages.h"
-#include "runtime/lane/slot_table.h"
 #include "runtime/lane/spilled_sessions.h"
 #include "runtime/lane/suspect_turns.h"
+#include "runtime/lane/tenant_backlogs.h"
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/finished_records.h>
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -28,8 +30,15 @@ namespace weir::internal {
 
 enum class DispatchMode : std::uint8_t {
   kLocal,   // a partition's worker has all its lanes; for partitions >= workers
-  kSpread,  // sessions over all workers by the slot table; one partition uses all of them
+  kSpread,  // sessions over all workers by their hash; one partition uses all of them
 };
+
+inline constexpr std::size_t kSlots = 4'096;
+
+// The worker of a session in mode kSpread. The lane tables use lower bits of the hash.
+constexpr std::uint32_t spread_worker(std::uint64_t session_hash, std::uint32_t workers) {
+  return static_cast<std::uint32_t>((session_hash >> 52U) * workers / kSlots);
+}
 
 // The bit above says something else.
 inline constexpr std::uint16_t kExtractorsMax = kUnorderedNullSessions;
@@ -55,6 +64,10 @@ struct DispatchOptions {
   // Of SuspectTurns.
   Duration alone_max = std::chrono::seconds(1);
   Duration turn_max = std::chrono::minutes(1);
+  // See TenantBacklogs. The workers' lanes must not stash records.
+  bool spills_tenants = false;
+  std::function<std::string(ByteView)> tenant_of = {};  // empty: each session is a tenant
+  std::uint32_t lanes_max = 1'000'000;
 };
 
 struct PauseChange {
@@ -117,7 +130,7 @@ struct DispatchCounters {
 //            whose stash is high keeps the rest of its blocks, in order, and is paused alone.
 //            Bytes: above three quarters the partitions above their share, at bytes_max all.
 //            With spills_hot a session that its lane has no room for is left to the log first;
-//            partitions that have one pause at spilled_max.
+//            partitions that have one pause at spilled_max. So do those with a tenant's backlog.
 // Threading: confined to the polling thread.
 class Dispatcher {
  public:
@@ -193,6 +206,8 @@ class Dispatcher {
               MonotonicTime now);
   // Records that are left to the log.
   std::size_t spilled() const;
+  // Returns, once, a partition whose tenants wait for a backlog, because it has reached a limit.
+  std::optional<std::uint32_t> take_overrun() { return std::exchange(overrun_, std::nullopt); }
 
   // --- commits (2.3) ------------------------------------------------------------------------
   bool is_commit_due(MonotonicTime now) const;
@@ -236,7 +251,6 @@ class Dispatcher {
     return blocks_.bytes() < options_.bytes_max ? options_.bytes_max - blocks_.bytes() : 0;
   }
   std::size_t blocks() const { return blocks_.live(); }
-  SlotTable& slots() { return slots_; }
   const DispatchCounters& counters() const { return counters_; }
 
  private:
@@ -280,7 +294,7 @@ class Dispatcher {
     bool awaits_commit = false;                       // that names them
     SpilledSessions spilled;
     FloodWatch floods;
-    LaneMapWindow mapped;                 // only with keeps_batches_whole
+    LaneMapWindow mapped;
     std::vector<Blocked> blocked;         // at most one for each running attempt
     std::uint64_t progress_version = 0;   // of the tracker: needs a commit even if nothing changed
     std::uint64_t stuck = UINT64_MAX;     // seq of the first unfinished record
@@ -300,7 +314,7 @@ class Dispatcher {
 
   std::uint32_t worker_of(std::uint32_t partition, std::uint64_t hash) const {
     return options_.mode == DispatchMode::kLocal ? partition % options_.workers
-                                                 : slots_.worker(slot_of(hash));
+                                                 : spread_worker(hash, options_.workers);
   }
   void send_command(std::uint32_t worker, const ShardCommand& command);
   void command_workers(std::uint32_t number, ShardCommand::Kind kind, std::uint32_t seq = 0);
@@ -334,9 +348,21 @@ class Dispatcher {
   void take_spilled(std::uint32_t worker, const Completion& completion);
   void take_hunger(const Hunger& hunger);
   void want(std::uint32_t number, std::uint64_t hash);
-  // The next waiting record of the session, which is `record` of `block`; null: the log has none.
-  void deliver_refill(const Refill& refill, std::uint32_t block, const std::uint32_t* index);
-  void drop_spilled(Partition& partition);
+  std::optional<Refill> next_session_refill();
+  std::optional<Refill> next_tenant_refill();
+  // These deliver what `block` has of the refill.
+  void refill_session(const Refill& refill, std::uint32_t block);
+  void refill_tenant(const Refill& refill, std::uint32_t block);
+  // The waiting record `seq` is `index` of `block`; null: the log has none.
+  void deliver_refill(const Refill& refill, std::uint64_t seq, std::uint32_t block,
+                      const std::uint32_t* index);
+  std::uint64_t tenant_of(const Delivery& delivery) const;
+  // Leaves the record to the log or sends it, as the limits of its tenant and session allow.
+  void route_by_tenant(Partition& partition, std::uint64_t seq, const Delivery& delivery);
+  // A copy, so that a tenant's records keep no others in memory.
+  void send_copy(Partition& partition, Delivery delivery, std::uint64_t tenant);
+  void note_overrun(const Partition& partition);
+  void drop_spilled(std::uint32_t number);
 
   // dispatcher_claim.cc
   static void demand_commit(Partition& partition);
@@ -352,9 +378,8 @@ class Dispatcher {
   void read_map(Partition& partition, const CommittedOffset& committed, Offset log_end);
   std::string lane_map(const Partition& partition, std::size_t bytes_max);
   CommitMetadata commit_metadata(Partition& partition, Offset value);
-  void list_unfinished(const CommitTracker& tracker, Offset highest, LaneMap& offsets,
-                       LaneMap& sessions);
-  void add_inherited(const Partition& partition, LaneMap& offsets, LaneMap& sessions);
+  void list_sessions(const Partition& partition, Offset highest, LaneMap& map);
+  void add_inherited(const Partition& partition, LaneMap& map);
   std::optional<PartitionCommit> snapshot(std::uint32_t number);
   // session.gap.timeout.ms, extended by the guard.
   Duration gap_timeout(const Partition& partition) const;
@@ -363,13 +388,16 @@ class Dispatcher {
   DispatchOptions options_;
   std::vector<Partition> partitions_;
   HeldBlocks blocks_;
-  SlotTable slots_;
+  TenantBacklogs tenants_;
   SuspectTurns turns_;
   std::vector<std::vector<ShardMessage>> outbox_;               // by worker
   std::vector<std::uint32_t> under_way_;                        // messages, by worker
   std::vector<std::uint64_t> received_;                         // of them, ever
   std::deque<std::pair<std::uint32_t, std::uint64_t>> wanted_;  // partitions and spilled sessions
   bool is_spill_full_ = false;
+  std::optional<std::uint32_t> overrun_;
+  bool has_overrun_ = false;
+  bool is_tenants_turn_ = false;     // of the refills
   std::vector<bool> has_all_lanes_;  // by worker
   std::vector<std::vector<Delivery>> spare_;
   std::vector<PartitionCommit> in_flight_;

@@ -3,6 +3,7 @@
 #include <weir/runtime/assert.h>
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <utility>
 
@@ -12,15 +13,15 @@ namespace weir::internal {
 
 namespace {
 
-constexpr std::size_t kAttemptBytes = 5;      // an offset delta below 2^28 and a count
-constexpr std::size_t kSeenSessions = 2'048;  // a power of two, well above kMappedSessionsMax
+constexpr std::size_t kAttemptBytes = 5;  // an offset delta below 2^28 and a count
 constexpr Duration kDemandPause = std::chrono::milliseconds(50);
 constexpr int kGapGuardFactor = 10;
 constexpr int kBlockedChecksPerTimeout = 10;
 
-// True when `hash` was not in `table` (open addressing; 0 is no entry).
+// True when `hash` was not in `table` (open addressing, a power of two; 0 is no entry).
 bool insert_hash(std::vector<std::uint64_t>& table, std::uint64_t hash) {
-  for (std::size_t i = hash % kSeenSessions;; i = (i + 1) % kSeenSessions) {
+  const std::size_t mask = table.size() - 1;
+  for (std::size_t i = hash & mask;; i = (i + 1) & mask) {
     if (table[i] == hash + 1) {
       return false;
     }
@@ -43,6 +44,19 @@ std::map<Offset, std::uint8_t> most_crashes(const std::map<Offset, std::uint8_t>
   return {most.begin(), most.begin() + static_cast<std::ptrdiff_t>(count_max)};
 }
 
+void list_offsets(const CommitTracker& tracker, const LaneMapLimits& limits, Offset highest,
+                  LaneMap& map) {
+  map.last = highest;
+  tracker.for_each_unfinished([&](std::uint64_t, Offset offset, std::uint64_t) {
+    if (offset > highest || !limits.lists(map.unfinished.size(), map.base, offset)) {
+      map.last = std::min(highest, offset.plus(-1));
+      return false;
+    }
+    map.unfinished.push_back(offset);
+    return true;
+  });
+}
+
 }  // namespace
 
 // Everything that decides which records are one session.
@@ -52,6 +66,10 @@ std::uint16_t Dispatcher::session_maker() const {
 }
 
 void Dispatcher::read_map(Partition& partition, const CommittedOffset& committed, Offset log_end) {
+  const bool may_be_wide = options_.lane_map_bytes_max >= kWideLaneMapBytes;
+  if (may_be_wide && options_.spills_tenants) {
+    partition.mapped.widen();
+  }
   Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
   if (!metadata.ok()) {
     ++counters_.maps_ignored;
@@ -71,6 +89,10 @@ void Dispatcher::read_map(Partition& partition, const CommittedOffset& committed
       (map->form == LaneMap::Form::kSessions && map->extractor != session_maker())) {
     ++counters_.maps_ignored;
     return;
+  }
+  // Every later map has to name what this one does, even if the settings have changed.
+  if (may_be_wide && !partition.mapped.limits().admit(*map)) {
+    partition.mapped.widen();
   }
   partition.finished.emplace(std::move(map).value());
   if (log_end != kNoOffset) {
@@ -121,51 +143,42 @@ bool Dispatcher::recall(Partition& partition, std::uint64_t seq, Delivery& deliv
   return false;
 }
 
-void Dispatcher::list_unfinished(const CommitTracker& tracker, Offset highest, LaneMap& offsets,
-                                 LaneMap& sessions) {
-  offsets.last = sessions.last = highest;
-  seen_sessions_.assign(kSeenSessions, 0);
-  bool takes_offsets = true;
-  bool takes_sessions = true;
-  tracker.for_each_unfinished([&](std::uint64_t, Offset offset, std::uint64_t hash) {
-    if (offset > highest) {
+void Dispatcher::list_sessions(const Partition& partition, Offset highest, LaneMap& map) {
+  const std::size_t sessions_max = partition.mapped.limits().sessions;
+  const std::size_t inherited =
+      partition.finished.has_value() ? partition.finished->map().heads.size() : 0;
+  const std::size_t most = std::min(sessions_max, partition.tracker->unfinished()) + inherited;
+  seen_sessions_.assign(std::bit_ceil(4 * (most + 1)), 0);
+  map.last = highest;
+  partition.tracker->for_each_unfinished([&](std::uint64_t, Offset offset, std::uint64_t hash) {
+    const std::uint64_t session = hash & kSessionHashMask;
+    if (offset > highest || !insert_hash(seen_sessions_, session)) {
+      return offset <= highest;
+    }
+    if (map.heads.size() == sessions_max) {
+      map.last = offset.plus(-1);
       return false;
     }
-    if (takes_offsets && offsets.unfinished.size() == kMappedRecordsMax) {
-      offsets.last = offset.plus(-1);
-      takes_offsets = false;
-    }
-    if (takes_offsets) {
-      offsets.unfinished.push_back(offset);
-    }
-    const std::uint64_t session = hash & kSessionHashMask;
-    if (takes_sessions && insert_hash(seen_sessions_, session)) {
-      if (sessions.heads.size() == kMappedSessionsMax) {
-        sessions.last = offset.plus(-1);
-        takes_sessions = false;
-      } else {
-        sessions.heads.push_back({session, offset});
-      }
-    }
-    return takes_offsets || takes_sessions;
+    map.heads.push_back({session, offset});
+    return true;
   });
 }
 
 // The partition's records are being read again, and there are more that its former owner finished:
 // another crash must not forget them. Only the form that is known says it.
-void Dispatcher::add_inherited(const Partition& partition, LaneMap& offsets, LaneMap& sessions) {
+void Dispatcher::add_inherited(const Partition& partition, LaneMap& map) {
   const LaneMap& before = partition.finished->map();
   const Offset next = partition.tracker->fetch_next();
   std::copy_if(before.unfinished.begin(), before.unfinished.end(),
-               std::back_inserter(offsets.unfinished),
-               [&](Offset offset) { return offset >= next && offset <= offsets.last; });
+               std::back_inserter(map.unfinished),
+               [&](Offset offset) { return offset >= next && offset <= map.last; });
   for (const LaneMap::Head& head : before.heads) {
     const Offset first = std::max(head.first_unfinished, next);
-    if (first <= sessions.last && insert_hash(seen_sessions_, head.session_hash)) {
-      sessions.heads.push_back({head.session_hash, first});
+    if (first <= map.last && insert_hash(seen_sessions_, head.session_hash)) {
+      map.heads.push_back({head.session_hash, first});
     }
   }
-  std::sort(sessions.heads.begin(), sessions.heads.end(),
+  std::sort(map.heads.begin(), map.heads.end(),
             [](const auto& a, const auto& b) { return a.first_unfinished < b.first_unfinished; });
 }
 
@@ -192,13 +205,24 @@ std::string Dispatcher::lane_map(const Partition& partition, std::size_t bytes_m
   sessions.form = LaneMap::Form::kSessions;
   sessions.extractor = session_maker();
   if (partition.finished.has_value() && partition.finished->last() >= tracker.fetch_next()) {
-    list_unfinished(tracker, partition.finished->last(), offsets, sessions);
-    add_inherited(partition, offsets, sessions);
     const bool has_offsets = partition.finished->map().form == LaneMap::Form::kOffsets;
-    return encode_lane_map({has_offsets ? &offsets : &sessions, 1}, bytes_max);
+    LaneMap& map = has_offsets ? offsets : sessions;
+    if (has_offsets) {
+      list_offsets(tracker, partition.mapped.limits(), partition.finished->last(), map);
+    } else {
+      list_sessions(partition, partition.finished->last(), map);
+    }
+    add_inherited(partition, map);
+    return encode_lane_map({&map, 1}, bytes_max);
   }
-  if (tracker.highest_done() >= base) {
-    list_unfinished(tracker, tracker.highest_done(), offsets, sessions);
+  if (const Offset highest = tracker.highest_done(); highest >= base) {
+    list_sessions(partition, highest, sessions);
+    // A long list is worth its time only if the sessions are too many.
+    list_offsets(tracker, sessions.last < highest ? partition.mapped.limits() : LaneMapLimits(),
+                 highest, offsets);
+    if (options_.lane_map_bytes_max > 0 && std::max(sessions.last, offsets.last) < highest) {
+      note_overrun(partition);
+    }
   } else if (offsets.attempts.empty()) {
     return {};
   }

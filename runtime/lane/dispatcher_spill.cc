@@ -1,9 +1,12 @@
 #include "runtime/lane/dispatcher.h"
 
+#include <weir/runtime/internal/record_copy.h>
+#include <weir/runtime/session_hash.h>
+
 #include <algorithm>
 #include <utility>
 
-// Sessions whose waiting records are left to the log.
+// Sessions and tenants whose waiting records are left to the log.
 
 namespace weir::internal {
 
@@ -15,7 +18,8 @@ bool Dispatcher::watch_floods(std::size_t backlog_min, MonotonicTime now) {
       continue;
     }
     const CommitTracker& tracker = *partition.tracker;
-    const std::size_t in_memory = tracker.unfinished() - partition.spilled.records();
+    const std::size_t in_memory =
+        tracker.unfinished() - partition.spilled.records() - tenants_.records(number);
     if (partition.is_throttled || (in_memory <= backlog_min && !partition.is_over_bytes)) {
       partition.floods.stop();
       continue;
@@ -45,9 +49,7 @@ void Dispatcher::take_spilled(std::uint32_t worker, const Completion& completion
   const std::uint64_t barrier =
       received_[worker] + under_way_[worker] + static_cast<std::uint64_t>(unsent);
   ++counters_.spilled;
-  if (partition.spilled.give_back(hash, seq, barrier) && options_.mode == DispatchMode::kSpread) {
-    slots_.sent(slot_of(hash));  // the session stays with its worker meanwhile
-  }
+  partition.spilled.give_back(hash, seq, barrier);
 }
 
 bool Dispatcher::hold_back(Partition& partition, std::uint64_t seq, std::uint64_t hash) {
@@ -68,7 +70,73 @@ void Dispatcher::take_hunger(const Hunger& hunger) {
   }
 }
 
+std::uint64_t Dispatcher::tenant_of(const Delivery& delivery) const {
+  if (!options_.tenant_of) {
+    return delivery.hash;
+  }
+  try {
+    return session_hash(options_.tenant_of(delivery.session.view_or_empty()));
+  } catch (...) {
+    return delivery.hash;  // its lane reports it
+  }
+}
+
+[[gnu::noinline]] void Dispatcher::route_by_tenant(Partition& partition, std::uint64_t seq,
+                                                   const Delivery& delivery) {
+  const std::uint64_t tenant = tenant_of(delivery);
+  if (tenants_.hold_back({delivery.partition, tenant}, seq)) {
+    ++counters_.spilled;
+  } else if (!hold_back(partition, seq, delivery.hash)) {
+    send_copy(partition, delivery, tenant);
+  }
+}
+
+void Dispatcher::send_copy(Partition& partition, Delivery delivery, std::uint64_t tenant) {
+  RecordBlock copy = copy_record(*delivery.record, &delivery.session);
+  delivery.block = blocks_.hold(std::move(copy), {delivery.session}, delivery.partition,
+                                TenantBacklogs::kRecordOverheadBytes);
+  HeldBlock& held = blocks_[delivery.block];
+  held.tenant = tenant;
+  partition.bytes += held.bytes;
+  tenants_.charge({delivery.partition, tenant}, held.bytes);
+  delivery.record = &held.block.records.front();
+  send(partition, held, delivery);
+  drop_block(delivery.block);
+}
+
 std::optional<Refill> Dispatcher::next_refill() {
+  is_tenants_turn_ = !is_tenants_turn_;
+  std::optional<Refill> refill = is_tenants_turn_ ? next_tenant_refill() : next_session_refill();
+  if (!refill.has_value()) {
+    refill = is_tenants_turn_ ? next_session_refill() : next_tenant_refill();
+  }
+  if (refill.has_value() && options_.spills_tenants) {
+    refill->bytes_max = tenants_.assured_bytes();
+  }
+  return refill;
+}
+
+std::optional<Refill> Dispatcher::next_tenant_refill() {
+  const std::optional<TenantBacklogs::Key> key = tenants_.next_hungry();
+  if (!key.has_value() || partitions_[key->first].state != State::kOpen) {
+    return std::nullopt;
+  }
+  const Partition& partition = partitions_[key->first];
+  Refill refill{.partition = key->first,
+                .epoch = partition.epoch,
+                .session_hash = key->second,
+                .offsets = {},
+                .is_tenant = true};
+  const std::deque<std::uint64_t>& waiting = tenants_.waiting(*key);
+  const std::size_t count =
+      std::min({waiting.size(), std::size_t{options_.refill_records}, tenants_.assured_records()});
+  for (std::size_t i = 0; i < count; ++i) {
+    refill.offsets.push_back(partition.tracker->offset_of(waiting[i]));
+  }
+  return refill;
+}
+
+std::optional<Refill> Dispatcher::next_session_refill() {
   for (std::size_t left = wanted_.size(); left > 0; --left) {
     const auto [number, hash] = wanted_.front();
     wanted_.pop_front();
@@ -91,20 +159,18 @@ std::optional<Refill> Dispatcher::next_refill() {
   return std::nullopt;
 }
 
-void Dispatcher::deliver_refill(const Refill& refill, std::uint32_t block,
+void Dispatcher::deliver_refill(const Refill& refill, std::uint64_t seq, std::uint32_t block,
                                 const std::uint32_t* index) {
   Partition& partition = partitions_[refill.partition];
-  const std::uint64_t seq = partition.spilled.front(refill.session_hash);
-  partition.spilled.pop(refill.session_hash);
   if (index == nullptr) {
     ++counters_.vanished;
     ++counters_.terminal;
     ++partition.newly_terminal;
     partition.failures.erase(seq);
-    partition.tracker->done(seq);
     if (options_.keeps_batches_whole) {
-      partition.mapped.remove(refill.session_hash);
+      partition.mapped.remove(partition.tracker->session_of(seq));
     }
+    partition.tracker->done(seq);
     return;
   }
   HeldBlock& held = blocks_[block];
@@ -113,7 +179,7 @@ void Dispatcher::deliver_refill(const Refill& refill, std::uint32_t block,
                     .partition = refill.partition,
                     .seq = static_cast<std::uint32_t>(seq),
                     .block = block,
-                    .is_refill = true};
+                    .is_refill = !refill.is_tenant};
   delivery.session = session_of(held, *index, &delivery.hash);
   if (const auto failed = partition.failures.find(seq); failed != partition.failures.end()) {
     delivery.failures = failed->second;
@@ -122,7 +188,11 @@ void Dispatcher::deliver_refill(const Refill& refill, std::uint32_t block,
       crashed != partition.crashes.end()) {
     delivery.crashes = crashed->second;
   }
-  send(partition, held, delivery);
+  if (!options_.spills_tenants) {
+    send(partition, held, delivery);
+  } else if (!refill.is_tenant || !partition.spilled.hold_back(delivery.hash, seq)) {
+    send_copy(partition, delivery, tenant_of(delivery));
+  }
 }
 
 void Dispatcher::refill(const Refill& refill, RecordBlock block,
@@ -134,46 +204,71 @@ void Dispatcher::refill(const Refill& refill, RecordBlock block,
   Partition& partition = partitions_[refill.partition];
   const std::uint32_t id = blocks_.hold(std::move(block), std::move(sessions), refill.partition);
   partition.bytes += blocks_[id].bytes;
-  const auto count = static_cast<std::uint32_t>(blocks_[id].block.records.size());
+  if (refill.is_tenant) {
+    refill_tenant(refill, id);
+  } else {
+    refill_session(refill, id);
+  }
+  drop_block(id);
+  pump(refill.partition, now);
+}
+
+void Dispatcher::refill_tenant(const Refill& refill, std::uint32_t block) {
+  const RecordViews& records = blocks_[block].block.records;
+  std::uint32_t next = 0;
+  for (const Offset offset : refill.offsets) {
+    const bool is_there = next < records.size() && records[next].offset == offset;
+    deliver_refill(refill, tenants_.pop({refill.partition, refill.session_hash}), block,
+                   is_there ? &next : nullptr);
+    next += is_there ? 1U : 0U;
+  }
+}
+
+void Dispatcher::refill_session(const Refill& refill, std::uint32_t block) {
+  Partition& partition = partitions_[refill.partition];
+  const auto count = static_cast<std::uint32_t>(blocks_[block].block.records.size());
   std::uint32_t next = 0;
   partition.spilled.serve(refill.session_hash);
   for (const Offset offset : refill.offsets) {
-    if (partition.tracker->offset_of(partition.spilled.front(refill.session_hash)) != offset) {
+    const std::uint64_t seq = partition.spilled.front(refill.session_hash);
+    if (partition.tracker->offset_of(seq) != offset) {
       break;  // one before it came back since; only when two sessions have the same hash
     }
-    const bool is_there = next < count && blocks_[id].block.records[next].offset == offset;
-    deliver_refill(refill, id, is_there ? &next : nullptr);
+    const bool is_there = next < count && blocks_[block].block.records[next].offset == offset;
+    partition.spilled.pop(refill.session_hash);
+    deliver_refill(refill, seq, block, is_there ? &next : nullptr);
     next += is_there ? 1U : 0U;
   }
-  drop_block(id);
   if (partition.spilled.end_when_empty(refill.session_hash)) {
     send_command(worker_of(refill.partition, refill.session_hash),
                  {.kind = ShardCommand::Kind::kEndSpill,
                   .partition = refill.partition,
                   .epoch = refill.epoch,
                   .id = refill.session_hash});
-    if (options_.mode == DispatchMode::kSpread) {
-      slots_.returned(slot_of(refill.session_hash));
-    }
   } else if (next == 0) {
     want(refill.partition, refill.session_hash);
   }
-  pump(refill.partition, now);
 }
 
 std::size_t Dispatcher::spilled() const {
-  std::size_t records = 0;
+  std::size_t records = tenants_.records();
   for (const Partition& partition : partitions_) {
     records += partition.spilled.records();
   }
   return records;
 }
 
-void Dispatcher::drop_spilled(Partition& partition) {
-  counters_.discarded += partition.spilled.records();
-  if (options_.mode == DispatchMode::kSpread) {
-    partition.spilled.for_each([&](std::uint64_t hash) { slots_.returned(slot_of(hash)); });
+void Dispatcher::note_overrun(const Partition& partition) {
+  const auto number = static_cast<std::uint32_t>(&partition - partitions_.data());
+  if (!has_overrun_ && tenants_.records(number) > 0) {
+    has_overrun_ = true;
+    overrun_ = number;
   }
+}
+
+void Dispatcher::drop_spilled(std::uint32_t number) {
+  Partition& partition = partitions_[number];
+  counters_.discarded += partition.spilled.records() + tenants_.drop(number);
   partition.spilled = {};
 }
 

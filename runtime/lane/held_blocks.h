@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct HeldBlock {
   std::uint32_t readers = 0;            // records out, and one while it is pending
   std::uint32_t partition = 0;
   std::uint64_t bytes = 0;
+  std::optional<std::uint64_t> tenant = {};  // that TenantBacklogs has charged for it
 };
 
 // Fetched blocks while somebody reads their records, each at a stable address and named by 4 bytes.
@@ -29,8 +31,8 @@ struct HeldBlock {
 class HeldBlocks {
  public:
   std::uint32_t hold(RecordBlock block, std::vector<NullableBytes> sessions,
-                     std::uint32_t partition) {
-    std::uint64_t bytes = sizeof(HeldBlock);
+                     std::uint32_t partition, std::uint64_t other_bytes = 0) {
+    std::uint64_t bytes = sizeof(HeldBlock) + other_bytes;
     for (const RecordView& record : block.records) {
       bytes += bytes_of(record);
     }

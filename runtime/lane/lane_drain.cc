@@ -133,7 +133,7 @@ void LaneShard::discard_lane(std::uint32_t index) {
   }
   cancel_head_letter(index);
   discard_queue(index);
-  lane.clear(Lane::kSpilled);  // a tombstone may see the partition again
+  set_spilled(lane, false);  // a tombstone may see the partition again
   if (lane.state == LaneState::kRunning) {
     // A tombstone of an earlier epoch was told before.
     if (nodes_[lane.current].epoch == partitions_[lane.partition].epoch) {

@@ -415,31 +415,6 @@ void LaneShard::set_quarantined(std::uint32_t index) {
   ++quarantined_;
 }
 
-void LaneShard::quarantine(std::uint32_t partition, NullableBytes session, std::uint64_t hash) {
-  std::uint32_t index = find_lane(partition, session, hash);
-  if (index == kNone) {
-    index = make_lane(partition, session, hash);
-  }
-  clear_evictable(index);
-  set_quarantined(index);
-  if (lanes_[index].state == LaneState::kIdle && !lanes_[index].has(Lane::kQuarantined) &&
-      lanes_[index].stashed == 0) {
-    set_evictable(index);
-  }
-}
-
-void LaneShard::release(std::uint32_t partition, NullableBytes session, std::uint64_t hash) {
-  const std::uint32_t index = find_lane(partition, session, hash);
-  if (index == kNone || !lanes_[index].has(Lane::kQuarantined)) {
-    return;
-  }
-  lanes_[index].clear(Lane::kQuarantined);
-  --quarantined_;
-  if (lanes_[index].state == LaneState::kIdle && lanes_[index].stashed == 0) {
-    set_evictable(index);
-  }
-}
-
 void LaneShard::report_stop(Status cause) {
   if (!report_.stop.has_value()) {
     report_.stop = cause.ok()

@@ -85,7 +85,6 @@ struct Completion {
   std::uint32_t epoch = 0;
   std::uint32_t seq = 0;
   std::uint32_t block = 0;
-  std::uint16_t slot = 0;  // of the slot table
   Fate fate = Fate::kDone;
   bool releases = true;  // nobody reads the record any more
 };

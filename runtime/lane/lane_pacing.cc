@@ -35,6 +35,7 @@ void LaneShard::end_pause(std::uint32_t index) {
   Lane& lane = lanes_[index];
   const Partition& partition = partition_of(lane);
   if ((partition.is_throttled || partition.is_interrupted) && withhold(index)) {
+    lane.pause = LanePause::kNoPause;  // its tenant's other sessions must not wait for it
     return false;
   }
   if (lane.is_interrupted) {
@@ -45,7 +46,7 @@ void LaneShard::end_pause(std::uint32_t index) {
   if (nodes_[lane.head].crashes > 0 && !admit_suspect(index, now)) {
     return false;
   }
-  if (!rates_.has_tenants()) {
+  if (!rates_.has_tenants() || lane.has(Lane::kQuarantined)) {
     return true;
   }
   std::string tenant(lane.session().view_or_empty());
@@ -57,26 +58,49 @@ void LaneShard::end_pause(std::uint32_t index) {
                     .with_context("tenant_of must accept every session, but it threw"));
     return false;
   }
+  // Even a tenant that is within its limit has one ready lane at a time, so tenants take turns.
   const std::optional<std::uint32_t> ticket =
       rates_.call_or_queue(tenant, index, lane.pause == LanePause::kTenant, now);
   if (ticket.has_value()) {
     lane.running_slot = *ticket;
     pause(index, LanePause::kTenant, now + kTenantPause);
   }
+  wake_tenants(now);
   return !ticket.has_value();
 }
 
 void LaneShard::wake_tenants(MonotonicTime now) {
   rates_.advance(now, [this](RateLimits::Waiter waiter) {
     const Lane* const lane = lanes_.contains(waiter.lane) ? &lanes_[waiter.lane] : nullptr;
-    const bool is_waiting = lane != nullptr && lane->state == LaneState::kWaiting &&
-                            lane->pause == LanePause::kTenant &&
-                            lane->running_slot == waiter.ticket;
-    if (is_waiting) {
+    if (lane == nullptr || lane->pause != LanePause::kTenant ||
+        lane->running_slot != waiter.ticket) {
+      return false;
+    }
+    if (lane->state == LaneState::kWaiting) {
       end_pause(waiter.lane);
     }
-    return is_waiting;
+    return lane->state == LaneState::kReady;
   });
+}
+
+[[gnu::noinline]] void LaneShard::correct_calls(RunId run, const Outcome& outcome,
+                                                MonotonicTime now) {
+  const int calls = outcome.quarantine == Outcome::Quarantine::kDropped ? 0 : outcome.calls;
+  if (calls == 1) {
+    return;
+  }
+  rates_.correct(run.number, calls);
+  if (!rates_.has_tenants()) {
+    return;
+  }
+  std::string tenant(lanes_[run.lane].session().view_or_empty());
+  try {
+    tenant = options_.tenant_of ? options_.tenant_of(tenant) : tenant;
+  } catch (...) {
+    return;  // may_call() reports it
+  }
+  rates_.correct_tenant(tenant, run.lane, calls, now);
+  wake_tenants(now);
 }
 
 [[gnu::noinline]] void LaneShard::await_batch(std::uint32_t index) {

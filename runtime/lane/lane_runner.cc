@@ -58,7 +58,8 @@ bool LaneRunner::next(Attempt& attempt) {
 
 void LaneRunner::finish(RunId run, Outcome outcome) {
   if (run == started_ && run.number != 0 && outcome.kind == Outcome::Kind::kOk &&
-      outcome.quarantine == Outcome::Quarantine::kNone && outcome.taken == 0) {
+      outcome.quarantine == Outcome::Quarantine::kNone && outcome.taken == 0 &&
+      outcome.calls == 1) {
     succeeded_ = std::exchange(started_, {});
     return;
   }

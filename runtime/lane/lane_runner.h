@@ -34,6 +34,9 @@ class LaneRunner final : LaneRuns {
   bool has_queued(RunId run, RecordFilter filter) override {
     return scheduler_.has_queued(run, filter);
   }
+  bool find_queued(RunId run, const std::function<bool(const RecordView&)>& filter) override {
+    return scheduler_.has_queued(run, filter);
+  }
   MonotonicTime now() const override { return now_; }
 
   void report_success();

@@ -107,7 +107,7 @@ void LaneScheduler::throttle(const Attempt& attempt) {
   shard_.throttle(attempt.partition, attempt.fence.epoch);
 }
 
-bool LaneScheduler::has_queued(RunId run, LaneRuns::RecordFilter filter) {
+bool LaneScheduler::has_queued(RunId run, const std::function<bool(const RecordView&)>& filter) {
   const MutexLock lock(mutex_);
   while (!shard_.has_queued(run, filter)) {
     if (inbox_.empty()) {

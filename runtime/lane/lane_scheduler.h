@@ -77,7 +77,7 @@ class LaneScheduler {
   void finish_external(RunId run, Outcome outcome);
   void answer_letter(RunId letter, bool ok);
   void throttle(const Attempt& attempt);
-  bool has_queued(RunId run, LaneRuns::RecordFilter filter);
+  bool has_queued(RunId run, const std::function<bool(const RecordView&)>& filter);
   // As those of LaneShard.
   void interrupt(std::span<const std::uint32_t> partitions);
   std::uint32_t interrupted(std::span<const std::uint32_t> partitions) const;

@@ -1,7 +1,5 @@
 #include "runtime/lane/lane_shard.h"
 
-#include "runtime/lane/slot_table.h"
-
 #include <weir/runtime/assert.h>
 
 #include <algorithm>
@@ -359,13 +357,17 @@ void LaneShard::end_turn(RunId run) {
   }
 }
 
-bool LaneShard::has_queued(RunId run, bool (*filter)(const RecordView&)) const {
+bool LaneShard::has_queued(RunId run, const std::function<bool(const RecordView&)>& filter) const {
   if (run.number == 0 || !lanes_.contains(run.lane) || lanes_[run.lane].run_number != run.number) {
     return false;
   }
   const Lane& lane = lanes_[run.lane];
+  const auto is_one = [&](const RecordNode& node) {
+    const bool is_given_up = options_.crashes_max != 0 && node.crashes >= options_.crashes_max;
+    return node.lane == run.lane && !is_given_up && filter(*node.record);
+  };
   const auto has_one_from = [&](std::uint32_t node) {
-    while (node != kNone && (nodes_[node].lane != run.lane || !filter(*nodes_[node].record))) {
+    while (node != kNone && !is_one(nodes_[node])) {
       node = nodes_[node].next;
     }
     return node != kNone;
@@ -440,7 +442,7 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
              .session = lane.session(),
              .fence = {partition.generation, partition.epoch}};
   if (rates_.is_set()) [[unlikely]] {
-    rates_.count_call(now);
+    rates_.count_call(lane.run_number, now);
     end_turn(attempt.run);
   }
   if (options_.batch_records_max > 1) [[unlikely]] {
@@ -492,8 +494,8 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
   if (running_slots_ != nullptr) {
     running_slots_->end(lane.running_slot);
   }
-  if (outcome.quarantine == Outcome::Quarantine::kDropped && run.number == run_number_) {
-    rates_.uncount_last_call();  // no handler ran
+  if (rates_.is_set()) [[unlikely]] {
+    correct_calls(run, outcome, now);
   }
   if (lane.has_batch) [[unlikely]] {
     end_batch(run.lane, outcome);
@@ -515,7 +517,7 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
   }
   switch (outcome.kind) {
     case Outcome::Kind::kOk:
-      if (outcome.quarantine != Outcome::Quarantine::kDropped) {
+      if (outcome.quarantine != Outcome::Quarantine::kDropped && outcome.calls > 0) {
         outage_.note_success();
       }
       if (outcome.quarantine == Outcome::Quarantine::kProgress) [[unlikely]] {
@@ -577,7 +579,6 @@ void LaneShard::push_completion(const Lane& lane, const RecordNode& node, Fate f
                                  .epoch = node.epoch,
                                  .seq = node.seq,
                                  .block = node.block,
-                                 .slot = slot_of(lane.hash),
                                  .fate = fate,
                                  .releases = releases});
 }

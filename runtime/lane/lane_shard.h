@@ -52,6 +52,8 @@ struct LaneOptions {
   std::function<std::string(ByteView)> tenant_of = {};
   std::uint32_t batch_records_max = 1;
   Duration batch_wait{};
+  // With spills_hot: so many lanes of a partition give records back. Further full ones grow.
+  std::uint32_t spilled_lanes_max = UINT32_MAX;
 };
 
 struct ShardCounters {
@@ -120,7 +122,7 @@ class LaneShard {
   // partition's turn ends when the other ready lanes have had theirs.
   void end_turn(RunId run);
   // As LaneRuns::has_queued().
-  bool has_queued(RunId run, bool (*filter)(const RecordView&)) const;
+  bool has_queued(RunId run, const std::function<bool(const RecordView&)>& filter) const;
   // Starts no more records of the partition until the dispatcher answers report().throttled.
   void throttle(std::uint32_t number, std::uint32_t epoch);
   // The attempt's outcome, from the handler or later. A second one for the same run is ignored and
@@ -154,10 +156,6 @@ class LaneShard {
   // Dead-letters a stuck record that runs, waits for its retry, or waits for a handler whose record
   // was skipped or belongs to an earlier epoch. Nothing otherwise.
   void skip(std::uint32_t partition, std::uint32_t epoch, std::uint32_t seq, MonotonicTime now);
-  // Puts a session into quarantine, or lets it out. This quarantine ends with the assignment; a
-  // session processor stores its own and does not use it.
-  void quarantine(std::uint32_t partition, NullableBytes session, std::uint64_t hash);
-  void release(std::uint32_t partition, NullableBytes session, std::uint64_t hash);
 
   // Outputs since the caller last cleared them.
   ShardReport& report() { return report_; }
@@ -178,18 +176,6 @@ class LaneShard {
   const ShardCounters& counters() const { return counters_; }
   // `runs`: the attempts that are open.
   LaneSurvey survey(const OpenRuns& runs) const;
-
-  struct LaneInfo {
-    std::uint32_t partition = 0;
-    NullableBytes session;
-    LaneState state = LaneState::kIdle;
-    Offset offset;  // of the record at its head; kNoOffset: none
-    std::uint32_t failures = 0;
-    std::uint32_t queued = 0;
-    bool is_tombstone = false;
-  };
-  // Lanes that are not idle, at most `count_max`. Borrows their sessions until the next call.
-  std::vector<LaneInfo> busy_lanes(std::size_t count_max) const;
 
  private:
   struct Partition {
@@ -216,6 +202,7 @@ class LaneShard {
     std::vector<std::uint32_t> withheld;        // ready lanes whose first record is not admitted
     bool is_interrupted = false;
     std::uint32_t interrupted = 0;  // running handlers
+    std::uint32_t spilled = 0;      // lanes
   };
   // The records after a lane's current one that its attempt may read. They are not in its queue.
   struct Batch {
@@ -290,6 +277,8 @@ class LaneShard {
   // False: the ready lane must not start now, and was set aside.
   bool may_call(std::uint32_t index, MonotonicTime now);
   void wake_tenants(MonotonicTime now);
+  // The attempt has made another number of calls than the one that it was charged.
+  void correct_calls(RunId run, const Outcome& outcome, MonotonicTime now);
   // A record has joined the lane's queue.
   void await_batch(std::uint32_t index);
   void begin_batch(std::uint32_t index, Attempt& attempt);
@@ -340,6 +329,7 @@ class LaneShard {
   // lane_spill.cc
   // True: the record is none of the lane's now, and the dispatcher was told.
   bool gives_back(std::uint32_t index, const Delivery& record);
+  void set_spilled(Lane& lane, bool is_spilled);
   // Asks for more records of a spilled session when its queue has come to the mark.
   void check_hunger(const Lane& lane);
   void spill_hot(std::uint32_t number);

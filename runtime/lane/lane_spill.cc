@@ -1,6 +1,5 @@
 #include "runtime/lane/held_blocks.h"
 #include "runtime/lane/lane_shard.h"
-#include "runtime/lane/slot_table.h"
 
 // Hot sessions, whose waiting records are left to the log.
 
@@ -12,17 +11,27 @@ constexpr std::uint64_t kFloodShare = 32;
 
 }  // namespace
 
+void LaneShard::set_spilled(Lane& lane, bool is_spilled) {
+  if (is_spilled && !lane.has(Lane::kSpilled)) {
+    lane.set(Lane::kSpilled);
+    ++partition_of(lane).spilled;
+  } else if (!is_spilled && lane.has(Lane::kSpilled)) {
+    lane.clear(Lane::kSpilled);
+    --partition_of(lane).spilled;
+  }
+}
+
 bool LaneShard::gives_back(std::uint32_t index, const Delivery& record) {
   Lane& lane = lanes_[index];
-  if (record.is_refill || (!lane.has(Lane::kSpilled) && has_room(lane))) {
+  const bool may_stay = has_room(lane) || partition_of(lane).spilled >= options_.spilled_lanes_max;
+  if (record.is_refill || (!lane.has(Lane::kSpilled) && may_stay)) {
     return false;
   }
-  lane.set(Lane::kSpilled);
+  set_spilled(lane, true);
   report_.completions.push_back({.partition = record.partition,
                                  .epoch = partitions_[record.partition].epoch,
                                  .seq = record.seq,
                                  .block = record.block,
-                                 .slot = slot_of(record.hash),
                                  .fate = Fate::kSpilled,
                                  .releases = true});
   return true;
@@ -122,7 +131,7 @@ void LaneShard::spill_queue(std::uint32_t index) {
   if (lane.length > options_.lane_records_max) {
     overflow_ -= lane.length - options_.lane_records_max;
   }
-  lane.set(Lane::kSpilled);
+  set_spilled(lane, true);
   while (node != kNone) {
     const std::uint32_t next = nodes_[node].next;
     push_completion(lane, nodes_[node], Fate::kSpilled, true);
@@ -150,7 +159,7 @@ void LaneShard::end_spill(std::uint32_t number, std::uint64_t hash) {
   for (std::uint32_t index = table_.find(table_hash(hash, number), is_one); index != kNone;
        index = table_.find(table_hash(hash, number), is_one)) {
     Lane& lane = lanes_[index];
-    lane.clear(Lane::kSpilled);
+    set_spilled(lane, false);
     if (lane.state == LaneState::kIdle && !lane.has(Lane::kQuarantined) && lane.stashed == 0) {
       set_evictable(index);
     }

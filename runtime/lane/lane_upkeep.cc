@@ -8,6 +8,7 @@ void LaneShard::evict(std::uint32_t index) {
   Lane& lane = lanes_[index];
   clear_evictable(index);
   forget_failure(index);
+  set_spilled(lane, false);
   quarantined_ -= lane.has(Lane::kQuarantined) ? 1U : 0U;
   Partition& owner = partitions_[lane.partition];
   (lane.partition_prev == kNone ? owner.lanes : lanes_[lane.partition_prev].partition_next) =
@@ -123,28 +124,6 @@ LaneShard::Size LaneShard::size() const {
           .quarantined = quarantined_,
           .memory = lanes_.capacity() * sizeof(Lane) + table_.bytes() +
                     nodes_.capacity() * sizeof(RecordNode)};
-}
-
-std::vector<LaneShard::LaneInfo> LaneShard::busy_lanes(std::size_t count_max) const {
-  std::vector<LaneInfo> infos;
-  for (const Partition& partition : partitions_) {
-    for (std::uint32_t index = partition.lanes; index != kNone && infos.size() < count_max;
-         index = lanes_[index].partition_next) {
-      const Lane& lane = lanes_[index];
-      const std::uint32_t node = lane.current != kNone ? lane.current : lane.head;
-      if (node == kNone && lane.state == LaneState::kIdle) {
-        continue;
-      }
-      infos.push_back({.partition = lane.partition,
-                       .session = lane.session(),
-                       .state = lane.state,
-                       .offset = node == kNone ? kNoOffset : nodes_[node].record->offset,
-                       .failures = node == kNone ? 0U : nodes_[node].attempts(),
-                       .queued = lane.length,
-                       .is_tombstone = node != kNone && nodes_[node].epoch != partition.epoch});
-    }
-  }
-  return infos;
 }
 
 }  // namespace weir::internal

@@ -18,7 +18,7 @@ LaneMap by_offsets(const LaneMap& sessions, const CommitTracker& tracker) {
     if (offset > map.last) {
       return false;
     }
-    if (map.unfinished.size() == kMappedRecordsMax) {
+    if (!kWideLaneMap.lists(map.unfinished.size(), map.base, offset)) {
       map.last = offset.plus(-1);
       return false;
     }

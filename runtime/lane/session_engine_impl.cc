@@ -17,6 +17,8 @@ namespace {
 
 // Of a hot session's records that are read again at once.
 constexpr std::size_t kRefillBytesMax = 1U << 20U;
+// With tenants and session.hot=auto, the sessions of a partition that spill. Each rereads it.
+constexpr std::uint32_t kTenantSpilledLanesMax = 32;
 // Nothing wakes the polling thread when the membership is confirmed.
 constexpr Duration kLeasePoll = std::chrono::milliseconds(5);
 // Nor when a commit that records wait for can be repeated.
@@ -32,16 +34,45 @@ std::uint64_t held_bytes_max(const SessionOptions& options) {
       std::max(MemoryBudget::process().share(MemoryUse::kSessions) / 2, kHeldBytesMin));
 }
 
+bool spills_tenants(const SessionOptions& options, const SessionEngine::Parts& parts) {
+  return options.tenant_rate_max > 0 && parts.spill_source != nullptr && parts.log_start;
+}
+
+// A limit on waiting records that has its default grows with the memory, for tenants' backlogs.
+std::size_t backlog_limit(std::uint32_t given, bool has_tenants) {
+  constexpr std::size_t kRecordBytes = 24;
+  constexpr std::size_t kRecordsMax = 1U << 25U;  // every commit visits them
+  const std::size_t fitting =
+      MemoryBudget::process().share(MemoryUse::kSessions) / 2 / kRecordBytes;
+  return has_tenants && given == SessionOptions().window_records_max
+             ? std::clamp<std::size_t>(fitting, given, kRecordsMax)
+             : given;
+}
+
+// The polling thread and the workers call it, but never at the same time. Copies share the mutex.
+SessionEngine::Parts with_serial_tenant_of(SessionEngine::Parts parts) {
+  if (parts.tenant_of) {
+    parts.tenant_of = [tenant_of = std::make_shared<SessionEngine::TenantOf>(parts.tenant_of),
+                       mutex = std::make_shared<Mutex>()](ByteView session) {
+      const MutexLock lock(*mutex);
+      return (*tenant_of)(session);
+    };
+  }
+  return parts;
+}
+
 DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t pools,
-                                 std::size_t lane_map_bytes_max) {
+                                 const SessionEngine::Parts& parts) {
+  const std::size_t lane_map_bytes_max = parts.lane_map_bytes_max;
+  const bool has_tenants = spills_tenants(options, parts);
   const bool is_spread = pools > 1 && options.dispatch == SessionDispatch::kSpread;
   return {.workers = pools,
           .mode = is_spread ? DispatchMode::kSpread : DispatchMode::kLocal,
           .has_unordered_null_sessions = options.has_unordered_null_sessions,
-          .window_max = options.window_records_max,
+          .window_max = backlog_limit(options.window_records_max, has_tenants),
           .bytes_max = held_bytes_max(options),
           .spills_hot = options.hot == HotSession::kSpill,
-          .spilled_max = options.spilled_records_max,
+          .spilled_max = backlog_limit(options.spilled_records_max, has_tenants),
           .refill_records = std::max(1U, options.lane_records_max / 2),
           .writes_lane_map = options.writes_lane_map,
           .lane_map_bytes_max = lane_map_bytes_max,
@@ -50,10 +81,13 @@ DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t po
           .commit_interval = options.commit_interval,
           .commit_records = options.commit_records_max,
           .gap_timeout = options.gap_timeout,
-          .has_gap_guard = options.has_gap_guard};
+          .has_gap_guard = options.has_gap_guard,
+          .spills_tenants = has_tenants,
+          .tenant_of = parts.tenant_of,
+          .lanes_max = options.lanes_max};
 }
 
-LaneOptions lane_options(const SessionOptions& options, const SessionEngine::TenantOf& tenant_of) {
+LaneOptions lane_options(const SessionOptions& options, const SessionEngine::Parts& parts) {
   LaneOptions lanes;
   lanes.retry = options.retry;
   lanes.lane_records_max = options.lane_records_max;
@@ -67,9 +101,13 @@ LaneOptions lane_options(const SessionOptions& options, const SessionEngine::Ten
   lanes.handler_timeout = options.handler_timeout;
   lanes.crashes_max = options.crashes_max;
   lanes.spills_hot = options.hot == HotSession::kSpill;
+  if (!lanes.spills_hot && spills_tenants(options, parts)) {
+    lanes.spills_hot = true;  // a stash would make the tenants wait for each other
+    lanes.spilled_lanes_max = options.hot == HotSession::kPause ? 0 : kTenantSpilledLanesMax;
+  }
   lanes.rate_max = options.rate_max;
   lanes.tenant_rate_max = options.tenant_rate_max;
-  lanes.tenant_of = tenant_of;
+  lanes.tenant_of = parts.tenant_of;
   lanes.batch_records_max = options.batch_records_max;
   lanes.batch_wait = options.batch_wait;
   return lanes;
@@ -79,14 +117,14 @@ LaneOptions lane_options(const SessionOptions& options, const SessionEngine::Ten
 
 SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
     : options_(options),
-      parts_(std::move(parts)),
+      parts_(with_serial_tenant_of(std::move(parts))),
       own_lease_(*parts_.clock),
       lease_(parts_.lease != nullptr ? *parts_.lease : own_lease_),
       lease_keeper_(lease_),
-      dispatcher_(dispatch_options(options, pool_count(), parts_.lane_map_bytes_max)),
+      dispatcher_(dispatch_options(options, pool_count(), parts_)),
       desk_(*parts_.clock) {
   open_running_records();
-  if (options.hot != HotSession::kPause && parts_.spill_source != nullptr && parts_.log_start) {
+  if (parts_.spill_source != nullptr && parts_.log_start) {
     spill_reader_.emplace(*parts_.spill_source, parts_.log_start, kRefillBytesMax);
   }
   pools_.reserve(pool_count());
@@ -98,7 +136,7 @@ SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
 std::unique_ptr<LanePool> SessionEngineImpl::make_pool(std::uint32_t number) {
   const bool is_shared = parts_.make_writer != nullptr;
   const PoolOptions pool{
-      .lanes = lane_options(options_, parts_.tenant_of),
+      .lanes = lane_options(options_, parts_),
       .seed = options_.seed + number,
       .workers_min = is_shared ? options_.workers : 1,
       .workers_max = is_shared ? session_workers_max(options_) : 1,

@@ -17,6 +17,12 @@ Result<bool> SessionEngineImpl::read_spilled() {
   if (!spill_reader_.has_value()) {
     return false;
   }
+  if (const std::optional<std::uint32_t> number = dispatcher_.take_overrun()) {
+    WEIR_WARN(
+        "a tenant's backlog in {} has reached a limit and delays the other tenants; raise "
+        "session.tenant.rate.max, or see docs/tasks/tenants.md",
+        names_[*number].to_string());
+  }
   if (!spill_reader_->is_reading()) {
     std::optional<Refill> refill = dispatcher_.next_refill();
     if (!refill.has_value()) {
@@ -30,7 +36,8 @@ Result<bool> SessionEngineImpl::read_spilled() {
     const std::vector<Offset>& wanted = found->refill.offsets;
     if (found->block.records.size() < wanted.size()) {
       WEIR_WARN(
-          "{} waiting records of a hot session were deleted from {} before they were handled, "
+          "{} waiting records of a hot session or tenant were deleted from {} before they were "
+          "handled, "
           "between offsets {} and {}; check the topic's retention.ms and cleanup.policy",
           wanted.size() - found->block.records.size(), names_[found->refill.partition].to_string(),
           wanted.front().value(), wanted.back().value());

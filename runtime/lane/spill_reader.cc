@@ -3,6 +3,7 @@
 #include "runtime/lane/held_blocks.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/record_copy.h>
 
 #include <algorithm>
 #include <memory>
@@ -17,17 +18,6 @@ constexpr Duration kPollWait = std::chrono::milliseconds(1);
 // A seek costs a remote client what it has prefetched, so it reads on over this many offsets.
 constexpr std::int64_t kReadOverMax = 16'384;
 
-// Moves `to` behind the copy.
-ByteView copy_bytes(ByteView bytes, char*& to) {
-  const char* const from = to;
-  to = std::copy(bytes.begin(), bytes.end(), to);
-  return {from, bytes.size()};
-}
-
-NullableBytes copy_bytes(NullableBytes bytes, char*& to) {
-  return bytes.is_null() ? NullableBytes() : NullableBytes(copy_bytes(bytes.view(), to));
-}
-
 }  // namespace
 
 SpillReader::SpillReader(RecordSource& source, LogStart log_start, std::size_t bytes_max)
@@ -41,6 +31,7 @@ Status SpillReader::begin(const TopicPartition& partition, Refill refill) {
     fetched_from_ = kNoOffset;
   }
   refill_ = std::move(refill);
+  refill_.bytes_max = std::min(refill_.bytes_max, bytes_max_);
   next_ = bytes_ = 0;
   copies_ = std::make_shared<std::vector<std::unique_ptr<char[]>>>();
   block_ = {};
@@ -58,10 +49,7 @@ void SpillReader::take_record(const RecordView& record) {
   const std::uint64_t size = bytes_of(record);
   copies_->push_back(std::make_unique<char[]>(size - sizeof(RecordView)));
   char* to = copies_->back().get();
-  RecordView& taken = block_.records.emplace_back(record);
-  taken.key = copy_bytes(record.key, to);
-  taken.value = copy_bytes(record.value, to);
-  taken.headers = HeadersView(copy_bytes(record.headers.encoded(), to), record.headers.count());
+  block_.records.push_back(copy_record_to(record, to));
   bytes_ += size;
 }
 
@@ -69,7 +57,7 @@ Status SpillReader::take(const RecordBlock& block) {
   if (block.status.ok()) {
     for (const RecordView& record : block.records) {
       pass(record.offset);
-      if (next_ == refill_.offsets.size() || bytes_ >= bytes_max_) {
+      if (next_ == refill_.offsets.size() || bytes_ >= refill_.bytes_max) {
         return {};
       }
       if (refill_.offsets[next_] == record.offset) {
@@ -124,11 +112,11 @@ Result<std::optional<SpillReader::Found>> SpillReader::step() {
   WEIR_ASSERT(is_reading());
   WEIR_TRY(fetch(refill_.offsets[next_]));
   for (const RecordBlock& block : fetched_) {
-    if (next_ < refill_.offsets.size() && bytes_ < bytes_max_) {
+    if (next_ < refill_.offsets.size() && bytes_ < refill_.bytes_max) {
       WEIR_TRY(take(block));
     }
   }
-  if (next_ < refill_.offsets.size() && bytes_ < bytes_max_) {
+  if (next_ < refill_.offsets.size() && bytes_ < refill_.bytes_max) {
     return std::optional<Found>();
   }
   refill_.offsets.resize(next_);

@@ -16,7 +16,9 @@ struct Refill {
   std::uint32_t partition = 0;
   std::uint32_t epoch = 0;
   std::uint64_t session_hash = 0;
-  std::vector<Offset> offsets;  // ascending
+  std::vector<Offset> offsets;       // ascending
+  bool is_tenant = false;            // `session_hash` names a tenant
+  std::size_t bytes_max = SIZE_MAX;  // exceeded by one record
 };
 
 // The hot sessions of one partition: of a record that waits for its turn
@@ -36,8 +38,8 @@ class SpilledSessions {
   std::size_t records() const { return records_; }
   bool contains(std::uint64_t hash) const { return sessions_.contains(hash); }
 
-  // A record came back from its lane. True: the first of its session.
-  bool give_back(std::uint64_t hash, std::uint64_t seq, std::uint64_t barrier) {
+  // A record came back from its lane.
+  void give_back(std::uint64_t hash, std::uint64_t seq, std::uint64_t barrier) {
     const auto [entry, is_new] = sessions_.try_emplace(hash);
     if (is_new) {
       entry->second.barrier = barrier;
@@ -45,7 +47,6 @@ class SpilledSessions {
     entry->second.waiting.push_back(seq);
     entry->second.is_sorted = false;  // others may have been held back meanwhile
     ++records_;
-    return is_new;
   }
   // False: the session is none of them, and the record may go to its lane.
   bool hold_back(std::uint64_t hash, std::uint64_t seq) {
@@ -93,12 +94,6 @@ class SpilledSessions {
     }
     sessions_.erase(entry);
     return true;
-  }
-  template <class Visit>
-  void for_each(Visit visit) const {
-    for (const auto& [hash, session] : sessions_) {
-      visit(hash);
-    }
   }
 
  private:

@@ -509,42 +509,6 @@ TEST(Dispatcher, EmptyBlocksMoveTheCommit) {
 
 // --- tier one -----------------------------------------------------------------------------------
 
-TEST(SlotTable, ANewWorkerTakesOneSlotInNPlusOne) {
-  SlotTable table(4);
-  std::vector<std::uint32_t> before;
-  for (std::size_t slot = 0; slot < kSlots; ++slot) {
-    before.push_back(table.worker(static_cast<std::uint16_t>(slot)));
-  }
-  table.resize(5);
-  std::size_t moved = 0;
-  for (std::size_t slot = 0; slot < kSlots; ++slot) {
-    const std::uint32_t now = table.worker(static_cast<std::uint16_t>(slot));
-    moved += now != before[slot] ? 1U : 0U;
-    EXPECT_TRUE(now == before[slot] || now == 4);
-  }
-  EXPECT_EQ(moved, kSlots / 5);
-  table.resize(4);
-  for (std::size_t slot = 0; slot < kSlots; ++slot) {
-    EXPECT_LT(table.worker(static_cast<std::uint16_t>(slot)), 4U);
-  }
-}
-
-// Pulsar #23307, Pulsar #23795: a slot moves when its last record is back, then at
-// once.
-TEST(SlotTable, MovesASlotOnlyOnceItIsDrained) {
-  SlotTable table(2);
-  table.sent(5);
-  table.sent(5);
-  table.move(5, 1);
-  EXPECT_EQ(table.worker(5), 0U);
-  table.returned(5);
-  EXPECT_EQ(table.worker(5), 0U);
-  EXPECT_EQ(table.pending(), 1U);
-  table.returned(5);
-  EXPECT_EQ(table.worker(5), 1U);
-  EXPECT_EQ(table.pending(), 0U);
-}
-
 TEST(Dispatcher, SpreadUsesAllWorkersForOnePartition) {
   DispatchOptions dispatch;
   dispatch.workers = 4;

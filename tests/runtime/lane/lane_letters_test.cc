@@ -90,10 +90,6 @@ TEST(DeadLetters, QuarantineHoldsTheSessionsLaterRecordsInOrder) {
   }
   EXPECT_EQ(order, (std::vector<std::uint64_t>{1, 2, 3}));
   EXPECT_EQ(test.commit_value(), Offset(4));
-
-  test.engine.shards[0]->release(0, ByteView("a"), session_hash("a"));
-  test.feed({"a"});
-  EXPECT_EQ(test.run_all(), (Names{"a/4"}));
 }
 
 // An answer to no letter is none, also while a letter waits to be written again.
@@ -137,16 +133,19 @@ TEST(DeadLetters, QuarantineBeginsWhenTheLetterIsWritten) {
   EXPECT_EQ(shard.size().quarantined, 1U);
 }
 
-TEST(DeadLetters, QuarantineIsRestoredAndIsBounded) {
+TEST(DeadLetters, QuarantineIsBounded) {
   LaneOptions options = options_for(OnExhausted::kQuarantine);
   options.quarantined_max = 1;
   LanesTest test(options);
   test.assign();
-  test.engine.shards[0]->quarantine(0, ByteView("a"), session_hash("a"));
-  test.engine.shards[0]->quarantine(0, ByteView("b"), session_hash("b"));
+  test.feed({"a", "b"});
+  for (int i = 0; i < 2; ++i) {
+    test.finish(*test.start(), Outcome::dead(Error(Errc::kInvalidRecord, "bad")));
+    test.engine.answer_letters(true);
+  }
   test.feed({"a", "b"});
 
-  EXPECT_EQ(test.run_all(), (Names{"b/1"}));
+  EXPECT_EQ(test.run_all(), (Names{"b/2"}));
   ASSERT_EQ(test.engine.shards[0]->size().quarantined, 1U);
   EXPECT_EQ(test.counters().quarantine_overflow, 1U);
   test.engine.take_report(0);

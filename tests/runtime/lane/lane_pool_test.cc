@@ -68,7 +68,6 @@ struct PoolWorld : testing::EngineWorld {
       parts.make_worker = [this](std::uint32_t) {
         return std::make_unique<PoolWorker>(handlers, stops, [this] { return is_full(); });
       };
-      parts.make_writer = [this] { return std::make_unique<testing::TestWorker>(handlers, 0); };
       parts.is_full = [this](std::uint32_t) { return is_full(); };
       parts.clock = is_time_frozen ? &clock : parts.clock;
     };

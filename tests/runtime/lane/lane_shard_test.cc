@@ -354,7 +354,7 @@ TEST(Lanes, SessionWaitsBehindTheTombstoneOfAFormerEpoch) {
   test.fetch();
 
   EXPECT_EQ(test.run_all(), (Names{"b/1"}));
-  EXPECT_TRUE(test.engine.shards[0]->busy_lanes(10)[0].is_tombstone);
+  EXPECT_EQ(test.engine.shards[0]->size().records, 2U);  // of both epochs
   test.finish(old, Outcome::ok());
   EXPECT_EQ(test.commit_value(), Offset(0));
   const Attempt again = *test.start();

@@ -10,11 +10,20 @@ using std::chrono::milliseconds;
 
 constexpr Duration kForEver = std::chrono::hours(1'000);
 
+namespace {
+
+std::string tenant_name(ByteView session) {
+  return session.empty() || session.back() % 2 == 0 ? "even" : "odd";
+}
+
+}  // namespace
+
 void LanesModel::start_engine(bool is_first) {
   if (is_first) {
     constexpr OnExhausted kPolicies[] = {OnExhausted::kDeadLetter, OnExhausted::kBlock,
                                          OnExhausted::kDrop, OnExhausted::kQuarantine};
-    dispatch_.workers = static_cast<std::uint32_t>(1 + rng_.below(3));
+    // A shared pool is one worker to the dispatcher, and runs several attempts at once.
+    dispatch_.workers = static_cast<std::uint32_t>(rng_.chance(2, 3) ? 1 : 2 + rng_.below(2));
     dispatch_.mode = rng_.chance(1, 2) ? DispatchMode::kLocal : DispatchMode::kSpread;
     dispatch_.window_max = rng_.chance(1, 2) ? 20 + rng_.below(100) : 1U << 20U;
     dispatch_.bytes_max = rng_.chance(1, 3) ? 20'000 : 256U << 20U;
@@ -64,6 +73,46 @@ void LanesModel::choose_pacing() {
     lanes_.batch_wait = milliseconds(rng_.chance(1, 2) ? rng_.below(50) : 0);
   }
   spills_floods_ = !lanes_.spills_hot && rng_.chance(2, 3);
+  if (lanes_.tenant_rate_max > 0) {
+    dispatch_.tenant_of = lanes_.tenant_of = tenant_name;
+    dispatch_.spills_tenants = rng_.chance(4, 5);
+  }
+  if (dispatch_.spills_tenants) {
+    dispatch_.bytes_max = 5'000 + rng_.below(50'000);
+    dispatch_.lanes_max = lanes_.lanes_max;
+    lanes_.spilled_lanes_max =
+        lanes_.spills_hot ? UINT32_MAX : static_cast<std::uint32_t>(rng_.below(3));
+    lanes_.spills_hot = true;
+  }
+}
+
+// No second has more real calls than a limit allows. A record that runs alone is exempt.
+void LanesModel::count_calls(const Run& run, std::uint16_t calls) {
+  counts_["no calls"] += calls == 0 ? 1U : 0U;
+  if (calls == 0 || !partitions_[run.attempt.partition].crashes.empty()) {
+    return;
+  }
+  for (const auto& [name, limit] : {std::pair(tenant_name(run.session), lanes_.tenant_rate_max),
+                                    std::pair(std::string("all"), lanes_.rate_max)}) {
+    std::multiset<MonotonicTime>& starts = calls_[{run.worker, name}];
+    starts.insert(run.started);
+    const auto recent = std::distance(starts.upper_bound(run.started - milliseconds(100)),
+                                      starts.upper_bound(run.started));
+    // Calls that were late may catch up by 20 ms.
+    if (limit > 0 && static_cast<double>(recent) > (limit * 0.12) + 1) {
+      wrong("the calls of " + name + " exceed their rate");
+    }
+  }
+}
+
+void LanesModel::check_newer(const Run& run) {
+  const auto check_record = [&](const RecordView& record) {
+    if (record.offset <= run.attempt.record->offset || record.key.view_or_empty() != run.session) {
+      wrong("a newer record is not a later one of the session");
+    }
+    return true;
+  };
+  counts_["newer"] += engine_->shards[run.worker]->has_queued(run.attempt.run, check_record);
 }
 
 void LanesModel::interrupt(std::uint32_t worker, std::uint32_t number) {
@@ -122,7 +171,9 @@ void LanesModel::refill() {
   }
   Refill refill = *std::exchange(refill_, std::nullopt);
   refill.offsets.resize(1 + rng_.below(refill.offsets.size()));
-  counts_[spills_floods_ ? "flooded" : "spilled"] += refill.offsets.size();
+  counts_[refill.is_tenant ? "tenants spilled"
+          : spills_floods_ ? "flooded"
+                           : "spilled"] += refill.offsets.size();
   RecordBlock block = make_block(partitions_[refill.partition].log, refill.offsets);
   engine_->dispatcher.refill(refill, std::move(block), {}, engine_->now);
 }
@@ -199,7 +250,7 @@ void LanesModel::start(std::uint32_t worker) {
     }
     check_start(attempt);
   }
-  runs_.push_back({worker, attempt, session});
+  runs_.push_back({worker, attempt, session, false, engine_->now});
   ++counts_["attempts"];
 }
 
@@ -234,6 +285,9 @@ void LanesModel::finish(std::size_t index, Outcome::Kind kind) {
   Outcome outcome{
       kind, {}, kind == Outcome::Kind::kOk ? Status() : Status(Error(Errc::kTimedOut, "x"))};
   outcome.taken = static_cast<std::uint16_t>(rng_.below(run.attempt.waiting.size() + 1));
+  outcome.calls = static_cast<std::uint16_t>(rng_.chance(3, 4) ? 1 : rng_.below(3));
+  count_calls(run, outcome.calls);
+  check_newer(run);
   const std::vector taken(run.attempt.waiting.begin(), run.attempt.waiting.begin() + outcome.taken);
   const std::size_t letters = engine_->shards[run.worker]->letters().size();
   engine_->finish(run.worker, run.attempt, outcome);
@@ -367,6 +421,7 @@ void LanesModel::crash() {
   }
   runs_.clear();
   refill_.reset();
+  calls_.clear();
   running_.clear();
   in_flight_.clear();
   for (ModelPartition& partition : partitions_) {
@@ -445,11 +500,7 @@ void LanesModel::step() {
     }
   } else if (draw < 993) {
     assign(number);
-  } else if (draw < 998) {
-    const std::string name = session_name(static_cast<int>(rng_.below(kSessions)));
-    dispatcher.slots().move(slot_of(session_hash(name)),
-                            static_cast<std::uint32_t>(rng_.below(dispatch_.workers)));
-  } else if (rng_.chance(1, 2)) {
+  } else if (draw >= 999) {
     crash();
   }
   check();
@@ -560,13 +611,8 @@ void LanesModel::finish_everything() {
     }
     wrong(std::to_string(engine_->dispatcher.spilled()) + " records are spilled");
     for (const auto& shard : engine_->shards) {
-      for (const LaneShard::LaneInfo& lane : shard->busy_lanes(5)) {
-        wrong("lane '" + std::string(lane.session.view_or_empty()) + "' of partition " +
-              std::to_string(lane.partition) + " is in state " +
-              std::to_string(static_cast<int>(lane.state)) + " at " +
-              std::to_string(lane.offset.value()) + " with " + std::to_string(lane.queued) +
-              " records");
-      }
+      wrong("a worker has " + std::to_string(shard->size().records) + " records and " +
+            std::to_string(shard->size().waiting) + " timers");
     }
     return;
   }
@@ -577,11 +623,6 @@ void LanesModel::finish_everything() {
         size.lanes != size.quarantined) {
       wrong("leak: " + std::to_string(size.records) + " records, " + std::to_string(size.lanes) +
             " lanes, " + std::to_string(size.quarantined) + " in quarantine");
-    }
-  }
-  for (std::size_t slot = 0; slot < kSlots; ++slot) {
-    if (engine_->dispatcher.slots().out(static_cast<std::uint16_t>(slot)) != 0) {
-      wrong("leak: a slot counts records that came back");
     }
   }
   const DispatchCounters& counters = engine_->dispatcher.counters();

@@ -52,6 +52,7 @@ struct Run {
   Attempt attempt;
   std::string session;
   bool is_terminal = false;  // its gap was skipped
+  MonotonicTime started{};
 };
 
 class LanesModel {
@@ -79,6 +80,8 @@ class LanesModel {
            engine_->dispatcher.epoch(partition) == epoch;
   }
   void choose_pacing();
+  void count_calls(const Run& run, std::uint16_t calls);
+  void check_newer(const Run& run);
   // Begins or ends a wait for the running handlers, as a handover does.
   void interrupt(std::uint32_t worker, std::uint32_t number);
   void append();
@@ -113,6 +116,8 @@ class LanesModel {
   std::vector<Run> runs_;
   std::multiset<std::pair<std::uint32_t, std::string>> running_;
   std::vector<PartitionCommit> in_flight_;
+  // The starts of real calls by worker and tenant; "all" stands for all tenants.
+  std::map<std::pair<std::uint32_t, std::string>, std::multiset<MonotonicTime>> calls_;
   std::optional<Refill> refill_;  // being read
   std::map<std::string, std::uint64_t> counts_;
   std::string problem_;

@@ -20,9 +20,10 @@ TEST(LanesModelTest, KeepsEveryRuleUnderRandomInterleavings) {
   std::uint64_t seed = first_seed;
   std::map<std::string, std::uint64_t> counts;
   const std::vector<const char*> events = {
-      "attempts", "oks",          "dead letters", "drops",   "gaps skipped",   "commits",
-      "crashes",  "drained",      "deadlines",    "lost",    "replay skipped", "stops",
-      "suspects", "last chances", "spilled",      "flooded", "batched",        "interrupted"};
+      "attempts", "oks",          "dead letters",   "drops",   "gaps skipped",   "commits",
+      "crashes",  "drained",      "deadlines",      "lost",    "replay skipped", "stops",
+      "suspects", "last chances", "spilled",        "flooded", "batched",        "interrupted",
+      "no calls", "newer",        "tenants spilled"};
   // Some events are rare, so the run continues for a while if one has not happened yet.
   const auto is_over = [&](std::uint64_t done) {
     const auto has_happened = [&](const char* what) { return counts[what] > 0; };

@@ -161,8 +161,13 @@ class TestWorker : public LaneWorker {
   std::uint32_t number_;
 };
 
+// Every processor has a pool. Only a custom engine binds sessions to workers.
+enum class Workers { kPool, kBound };
+
 struct EngineWorld {
-  explicit EngineWorld(SessionOptions chosen = {}, std::int32_t partitions = 2) : options(chosen) {
+  explicit EngineWorld(SessionOptions chosen = {}, std::int32_t partitions = 2,
+                       Workers kind = Workers::kPool)
+      : options(chosen), workers(kind) {
     EXPECT_TRUE(backend.admin().create_topic({"chat", partitions, {}}).ok());
     for (std::int32_t i = 0; i < partitions; ++i) {
       all.push_back({"chat", PartitionId(i)});
@@ -180,6 +185,9 @@ struct EngineWorld {
     parts.make_worker = [this](std::uint32_t number) {
       return std::make_unique<TestWorker>(handlers, number);
     };
+    if (workers == Workers::kPool) {
+      parts.make_writer = [this] { return std::make_unique<TestWorker>(handlers, 0); };
+    }
     parts.start_offset = [](const TopicPartition&) { return Offset(0); };
     parts.log_end = [this](const TopicPartition&) { return log_end; };
     if (change_parts) {
@@ -242,6 +250,7 @@ struct EngineWorld {
   }
 
   SessionOptions options;
+  Workers workers;
   ManualClock clock;
   MemoryBackend backend{clock};
   FakeGroup group;

@@ -30,8 +30,8 @@ TEST(SessionEngine, RunsAndCommitsEverything) {
 }
 
 // Retries, dead letters and real threads, every order checked.
-void run_threads(SessionDispatch dispatch) {
-  World world(with_threads(dispatch));
+void run_threads(SessionDispatch dispatch, testing::Workers workers = testing::Workers::kBound) {
+  World world(with_threads(dispatch), 2, workers);
   std::atomic<std::uint32_t> draws = 0;
   world.handlers.outcome = [&](const Attempt& attempt) {
     return attempt.number == 1 && draws++ % 10 == 0
@@ -45,6 +45,10 @@ void run_threads(SessionDispatch dispatch) {
   world.expect_everything_in_order();
   EXPECT_EQ(world.group.offset(0), Offset(2'500));
   EXPECT_EQ(world.engine->signals().commit_regressions, 0U);
+}
+
+TEST(SessionEngine, KeepsOrderWithThreadsAndFailuresInAPool) {
+  run_threads(SessionDispatch::kLocal, testing::Workers::kPool);
 }
 
 TEST(SessionEngine, KeepsOrderWithThreadsAndFailuresLocal) {
@@ -212,7 +216,7 @@ TEST(SessionEngine, CloseReportsARejectedLastCommit) {
 TEST(SessionEngine, EveryWorkerFlushesBeforeACommit) {
   SessionOptions options = with_threads(SessionDispatch::kLocal);
   options.commit_interval = milliseconds(1);
-  World world(options);
+  World world(options, 2, testing::Workers::kBound);
   world.produce(4, 10);
   world.run_until([&] { return world.group.offset(0) == Offset(20); });
 

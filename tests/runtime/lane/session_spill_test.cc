@@ -74,6 +74,8 @@ TEST(HotSession, IsReadAgainFromTheLogInOrder) {
 TEST(HotSession, KeepsOrderWithThreads) {
   for (const SessionDispatch dispatch : {SessionDispatch::kLocal, SessionDispatch::kSpread}) {
     SpillingWorld world(with_threads(dispatch));
+    world.workers = dispatch == SessionDispatch::kSpread ? testing::Workers::kBound : world.workers;
+    world.restart();
     world.produce(3, 2'000);
     world.produce(50, 20);
     world.run_all();

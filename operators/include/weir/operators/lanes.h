@@ -143,8 +143,8 @@ class LaneContext {
   /// Returns whether the handler should return soon, because the attempt has timed out
   /// (`session.handler.timeout.ms`) or the application is closing.
   bool is_stop_requested() const { return session_.is_stop_requested(); }
-  /// Returns whether a later record of the session waits. It can become true while the handler
-  /// runs.
+  /// Returns whether a later record of the session waits that will reach the handler. It can become
+  /// true while the handler runs, and is always false in a replay.
   bool has_newer_record() const { return session_.has_newer_record(); }
   /// Returns whether the record is history that `--replay` or `run_replay()` processes again. The
   /// handler should then leave out calls that have effects.
@@ -262,6 +262,11 @@ struct LanesStage {
   decltype(&make_lanes_runtime) make_runtime = nullptr;
 };
 
+template <class K, class V>
+bool is_lane_input(const SessionRecord& record, SessionContext& session) {
+  return session.key_as<K>(record).ok() && session.value_as<V>(record).ok();
+}
+
 // Decodes the record and loads the state. The handler runs only if the outcome is ok.
 template <class K, class V, class Context>
 Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed,
@@ -290,7 +295,7 @@ Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed,
   return Outcome::ok();
 }
 
-// The batch ends before a record that cannot be decoded or that follows a timer.
+// The batch ends before a record that cannot be decoded.
 template <class K, class V, class Context>
 Outcome begin_typed_attempt(Context& lane, std::optional<std::vector<Record<K, V>>>& batch,
                             LaneTimerUse timers) {
@@ -299,11 +304,6 @@ Outcome begin_typed_attempt(Context& lane, std::optional<std::vector<Record<K, V
     return outcome;
   }
   SessionContext& session = lane.session();
-  Result<Timestamp> end =
-      timers == LaneTimerUse::kNone ? Result<Timestamp>(INT64_MAX) : first_lane_timer(session);
-  if (!end.ok()) {
-    return refused(std::move(end).error());
-  }
   batch.emplace().push_back(*std::move(first));
   for (const RecordView* read : session.waiting()) {
     const SessionRecord next{lane.attempt().partition, *read, lane.attempt().session, 1, {}, {}};
@@ -313,7 +313,7 @@ Outcome begin_typed_attempt(Context& lane, std::optional<std::vector<Record<K, V
       batch.reset();  // the attempt is void, so the handler must not make its call
       return Outcome::retry(key.ok() ? std::move(value).error() : std::move(key).error());
     }
-    if (!key.ok() || !value.ok() || read->timestamp >= *end) {
+    if (!key.ok() || !value.ok()) {
       break;
     }
     batch->push_back({.key = std::move(key).value(),
@@ -337,14 +337,43 @@ Outcome end_typed_attempt(Context& lane, Outcome outcome) {
 
 template <class K, class V, class Context, class F>
 SessionTask run_typed_coroutine(const F& handler, const SessionRecord& record,
-                                AsyncSessionContext& session, LaneTimerUse timers) {
+                                AsyncSessionContext& session, LaneTimerUse timers,
+                                InputCheck check) {
+  session.set_input_check(check);
   Context lane(record, session);
   std::optional<LaneInput<F, K, V, Context>> typed;
   Outcome outcome = begin_typed_attempt(lane, typed, timers);
   if (typed.has_value()) {
     outcome = co_await handler(std::as_const(*typed), lane);
+  } else {
+    session.add_calls(-1);
   }
   co_return end_typed_attempt(lane, std::move(outcome));
+}
+
+// As typed_session_handler(). `check` is that of the lanes' input.
+template <class K, class V, class Context, class F>
+auto adapt_lane_handler(F handler, LaneTimerUse timers, InputCheck check) {
+  if constexpr (ReturnsFromLane<F, K, V, Context, SessionTask>) {
+    return AsyncSessionHandler([handler = std::move(handler), timers, check](
+                                   const SessionRecord& record, AsyncSessionContext& session) {
+      return run_typed_coroutine<K, V, Context>(handler, record, session, timers, check);
+    });
+  } else {
+    return SessionHandler([handler = std::move(handler), timers, check](const SessionRecord& record,
+                                                                        SessionContext& session) {
+      session.set_input_check(check);
+      Context lane(record, session);
+      std::optional<LaneInput<F, K, V, Context>> typed;
+      Outcome outcome = begin_typed_attempt(lane, typed, timers);
+      if (typed.has_value()) {
+        outcome = handler(*std::move(typed), lane);
+      } else {
+        session.add_calls(-1);
+      }
+      return end_typed_attempt(lane, std::move(outcome));
+    });
+  }
 }
 
 }  // namespace internal
@@ -369,24 +398,8 @@ template <class K, class V, class KOut, class VOut, class State = void, class F>
   requires internal::LaneHandler<F, K, V, KOut, VOut, State>
 auto typed_session_handler(F handler,
                            internal::LaneTimerUse timers = internal::LaneTimerUse::kNone) {
-  using Context = LaneContext<KOut, VOut, State>;
-  if constexpr (internal::ReturnsFromLane<F, K, V, Context, SessionTask>) {
-    return AsyncSessionHandler([handler = std::move(handler), timers](
-                                   const SessionRecord& record, AsyncSessionContext& session) {
-      return internal::run_typed_coroutine<K, V, Context>(handler, record, session, timers);
-    });
-  } else {
-    return SessionHandler([handler = std::move(handler), timers](const SessionRecord& record,
-                                                                 SessionContext& session) {
-      Context lane(record, session);
-      std::optional<internal::LaneInput<F, K, V, Context>> typed;
-      Outcome outcome = internal::begin_typed_attempt(lane, typed, timers);
-      if (typed.has_value()) {
-        outcome = handler(*std::move(typed), lane);
-      }
-      return internal::end_typed_attempt(lane, std::move(outcome));
-    });
-  }
+  return internal::adapt_lane_handler<K, V, LaneContext<KOut, VOut, State>>(
+      std::move(handler), timers, &internal::is_lane_input<K, V>);
 }
 
 namespace internal {
@@ -431,14 +444,14 @@ std::shared_ptr<LanesStage> make_timed_lanes_stage(SessionProcessorOptions optio
                                                    TimerClock clock, G on_timer) {
   auto stage = make_lanes_stage<K, V, KOut, VOut, State>(std::move(options), std::move(handler),
                                                          LaneTimerUse::kAllowed);
-  SessionHandler fire = typed_session_handler<K, std::string, KOut, VOut, State>(
+  SessionHandler fire = adapt_lane_handler<K, std::string, LaneContext<KOut, VOut, State>>(
       [on_timer = std::move(on_timer)](const Record<K, std::string>& timer,
                                        LaneContext<KOut, VOut, State>& lane) {
         return on_timer(timer.key,
                         timer_argument<const G, K, LaneContext<KOut, VOut, State>>(timer.timestamp),
                         lane);
       },
-      LaneTimerUse::kAllowed);
+      LaneTimerUse::kAllowed, &is_lane_input<K, V>);
   if (stage->async_handler) {
     stage->async_handler =
         with_lane_timers(std::move(stage->async_handler), clock, std::move(fire));

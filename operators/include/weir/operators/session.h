@@ -30,9 +30,14 @@
 
 namespace weir {
 
+class SessionContext;
+struct SessionRecord;
+
 namespace internal {
 struct StateUpgrade;
 using LayoutFunction = std::string (*)();  // layout_of<T>
+// Whether the handler can be called with the record.
+using InputCheck = bool (*)(const SessionRecord&, SessionContext&);
 }  // namespace internal
 
 /// The record of one delivery attempt. All members are borrowed and valid until the handler
@@ -83,8 +88,8 @@ class SessionContext {
   virtual bool is_stop_requested() const = 0;
   /// Returns whether `session.state.ttl.ms` is set.
   virtual bool has_expiring_state() const { return false; }
-  /// Returns whether a record of the session waits that this attempt has not taken. It can become
-  /// true while the handler runs.
+  /// Returns whether a record of the session waits that this attempt has not taken and that will
+  /// reach the handler. It can become true while the handler runs.
   virtual bool has_newer_record() const { return false; }
   /// Returns the session's next records that this attempt can take, in order. It is empty unless
   /// `session.batch.records.max` is above 1.
@@ -155,6 +160,12 @@ class SessionContext {
   /// @cond INTERNAL
   // If the type is refused, get() and put() fail for the rest of the attempt.
   virtual void use_value_type(ByteView /*name*/, internal::LayoutFunction /*layout*/) {}
+  // has_newer_record() then counts only the records that pass.
+  virtual void set_input_check(internal::InputCheck /*check*/) {}
+  // Shortens waiting() to at most `count` records.
+  virtual void limit_waiting(std::size_t /*count*/) {}
+  // For the rate limits, an attempt is one call unless this corrects it.
+  virtual void add_calls(int /*count*/) {}
   // Whether a serde has failed with an error that the record did not cause.
   template <class T>
   static bool is_serde_failure(const Result<T>& result) {
@@ -305,7 +316,7 @@ struct SessionProcessorOptions {
   /// The replication factor of the topics that it creates; -1 uses the broker's default.
   std::int32_t replication_factor = -1;
   Duration transaction_timeout = std::chrono::minutes(1);  ///< `transaction.timeout.ms`.
-  /// Group settings such as `session.timeout.ms`. By default, those of the backend apply.
+  /// Group settings such as `session.timeout.ms`. If it is empty, the session timeout is 10 seconds.
   std::optional<GroupOptions> member = {};
 
   /// The schema registry for the typed functions of SessionContext (`docs/reference/serdes.md`).

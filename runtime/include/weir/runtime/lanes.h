@@ -47,6 +47,9 @@ struct Outcome {
   Quarantine quarantine = Quarantine::kNone;  ///< The quarantine's part in the outcome.
   /// How many of Attempt::waiting the outcome also covers. Set by a LaneWorker, never by a handler.
   std::uint16_t taken = 0;
+  /// How many calls of the attempt count toward the rate limits. Set by a LaneWorker, never by a
+  /// handler.
+  std::uint16_t calls = 1;
 
   /// Returns the outcome of a successful attempt.
   static Outcome ok() { return {}; }

@@ -184,6 +184,12 @@ class LaneRuns {
   /// Returns whether the attempt's session has a fetched record after Attempt::waiting that passes
   /// `filter` and is not spilled. Any thread can call it until the attempt finishes.
   virtual bool has_queued(RunId /*run*/, RecordFilter /*filter*/) { return false; }
+  /// Like has_queued(), with a filter that can keep state. It gets the records in order until it
+  /// returns true, and must copy what it needs later.
+  virtual bool find_queued(RunId /*run*/,
+                           const std::function<bool(const RecordView&)>& /*filter*/) {
+    return false;
+  }
 };
 
 /// Runs the attempts of one worker. Each worker has its own object.
@@ -234,8 +240,9 @@ class SessionEngine {
   /// Returns the session of each record of a block. The results borrow from the block.
   using Extractor = std::function<std::vector<NullableBytes>(const RecordBlock&)>;
 
-  /// Returns the tenant of a session, for `session.tenant.rate.max`. It must be quick, because no
-  /// handler starts while it runs. An exception stops the program.
+  /// Returns the tenant of a session, for `session.tenant.rate.max`. It must always return the same
+  /// tenant for a session, and be quick, because no handler starts while it runs. An exception stops
+  /// the program.
   using TenantOf = std::function<std::string(ByteView session)>;
 
   /// Looks up an offset of a partition, such as its start or its end.
@@ -267,7 +274,8 @@ class SessionEngine {
     /// still be running.
     std::function<void(std::uint32_t number)> on_released = {};
     /// A second source, configured like `source`, that rereads spilled records so that `source`
-    /// never seeks. HotSession::kSpill requires it.
+    /// never seeks. HotSession::kSpill requires it. Without it, a tenant's backlog pauses its
+    /// partition.
     RecordSource* spill_source = nullptr;
     StartOffset log_start = {};  ///< Returns the log start offset. HotSession::kSpill requires it.
     /// The path of a file that lists the running records, to detect crash loops. A record that is

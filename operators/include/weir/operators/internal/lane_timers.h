@@ -17,11 +17,10 @@ inline constexpr std::string_view kLaneWakeHeader = "weir.timer";
 // the session's state.
 Status set_lane_timer(SessionContext& session, Timestamp time);
 Status cancel_lane_timer(SessionContext& session, Timestamp time);
-// INT64_MAX if the session has no timer.
-Result<Timestamp> first_lane_timer(SessionContext& session);
 
 // These run `on_timer` for the session's due timers, and then `handler` unless the record only
-// wakes the session. `on_timer` receives a record with the key and the timer's time.
+// wakes the session. `on_timer` receives a record with the key and the timer's time. A batch ends
+// before a record that a timer may have to precede.
 SessionHandler with_lane_timers(SessionHandler handler, TimerClock clock, SessionHandler on_timer);
 AsyncSessionHandler with_lane_timers(AsyncSessionHandler handler, TimerClock clock,
                                      SessionHandler on_timer);
