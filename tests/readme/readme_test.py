@@ -58,7 +58,7 @@ class Readme(unittest.TestCase):
     def test_the_program_counts_beside_the_tool_and_stops_on_ctrl_c(self):
         with tempfile.TemporaryDirectory() as folder:
             self.folder = folder
-            for line in ["weir topic create lines", "weir topic create word-counts"]:
+            for line in ["weir topic create lines", "weir topic create word-counts --config cleanup.policy=compact"]:
                 result = self.command(line)
                 self.assertEqual(result.returncode, 0, f"{line}\n{result.stderr}")
             program = subprocess.Popen([BIN / "count_words"], cwd=folder, env=ENV, stdin=subprocess.DEVNULL,
