@@ -287,7 +287,7 @@ TEST_F(RegistrySerde, WarnsOfGenericKeysWithDifferentSchemas) {
   const auto read_from_another_topic = [&](const char* schema) {
     context.is_key = true;
     context.cache.reset();
-    const std::int32_t id = registry->add("s", {SchemaFormat::kAvro, schema, {}});
+    const std::int32_t id = registry->add("orders-key", {SchemaFormat::kAvro, schema, {}});
     EXPECT_EQ(read_outcome<Serde<avro::Value>>("00 0000000" + std::to_string(id) + "02"), "OK");
   };
   read_from_another_topic(R"("int")");
