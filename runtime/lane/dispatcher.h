@@ -378,6 +378,7 @@ class Dispatcher {
   void read_map(Partition& partition, const CommittedOffset& committed, Offset log_end);
   std::string lane_map(const Partition& partition, std::size_t bytes_max);
   CommitMetadata commit_metadata(Partition& partition, Offset value);
+  static void list_attempts(const Partition& partition, std::size_t bytes_max, LaneMap& map);
   void list_sessions(const Partition& partition, Offset highest, LaneMap& map);
   void add_inherited(const Partition& partition, LaneMap& map);
   std::optional<PartitionCommit> snapshot(std::uint32_t number);

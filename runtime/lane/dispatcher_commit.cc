@@ -182,25 +182,30 @@ void Dispatcher::add_inherited(const Partition& partition, LaneMap& map) {
             [](const auto& a, const auto& b) { return a.first_unfinished < b.first_unfinished; });
 }
 
-std::string Dispatcher::lane_map(const Partition& partition, std::size_t bytes_max) {
+void Dispatcher::list_attempts(const Partition& partition, std::size_t bytes_max, LaneMap& map) {
   const CommitTracker& tracker = *partition.tracker;
-  const Offset base = tracker.commit_value();
-  LaneMap offsets{.base = base, .last = base.plus(-1)};
   // The oldest records' counts, in at most half of the space.
   const std::size_t attempts_max = std::min(kLaneMapAttemptsMax, bytes_max / 2 / kAttemptBytes);
   for (const auto& [seq, failures] : partition.failures) {
-    if (offsets.attempts.size() < attempts_max) {
-      offsets.attempts.push_back(
+    if (map.attempts.size() < attempts_max) {
+      map.attempts.push_back(
           {tracker.offset_of(seq), static_cast<std::uint8_t>(std::min<unsigned>(failures, 255))});
     }
   }
   if (partition.finished.has_value()) {
     for (const LaneMap::Attempts& entry : partition.finished->map().attempts) {
-      if (entry.offset >= tracker.fetch_next() && offsets.attempts.size() < attempts_max) {
-        offsets.attempts.push_back(entry);
+      if (entry.offset >= tracker.fetch_next() && map.attempts.size() < attempts_max) {
+        map.attempts.push_back(entry);
       }
     }
   }
+}
+
+std::string Dispatcher::lane_map(const Partition& partition, std::size_t bytes_max) {
+  const CommitTracker& tracker = *partition.tracker;
+  const Offset base = tracker.commit_value();
+  LaneMap offsets{.base = base, .last = base.plus(-1)};
+  list_attempts(partition, bytes_max, offsets);
   LaneMap sessions = offsets;
   sessions.form = LaneMap::Form::kSessions;
   sessions.extractor = session_maker();

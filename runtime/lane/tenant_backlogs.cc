@@ -21,7 +21,9 @@ void TenantBacklogs::charge(Key key, std::uint64_t bytes) {
 void TenantBacklogs::discharge(Key key, std::uint64_t bytes) {
   bytes = std::max(bytes, record_bytes_min_);
   bytes_ -= bytes;
-  if ((held_.at(key) -= bytes) == 0) {
+  std::uint64_t& held = held_.at(key);
+  held -= bytes;
+  if (held == 0) {
     held_.erase(key);
   }
 }
