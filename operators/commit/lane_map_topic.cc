@@ -20,6 +20,24 @@ constexpr std::int64_t kEarlierMap = std::int64_t{1} << 32;
 constexpr std::int64_t kLookBack = 64;
 constexpr std::int64_t kLookBackGrowth = 32;
 
+// Version 0.6 would shorten such a map at its first commit, and so forget finished records. Its
+// checksum is therefore inverted, which that version refuses.
+bool exceeds_version_0_6(const std::string& bytes) {
+  constexpr std::size_t kRecordsMax = 8'192;
+  constexpr std::size_t kSessionsMax = 512;
+  constexpr std::size_t kBytesMax = 256U << 10U;
+  if (bytes.size() <= kRecordsMax / 8 || bytes.size() > kBytesMax) {
+    return bytes.size() > kBytesMax;
+  }
+  const Result<LaneMap> map = decode_lane_map(bytes);
+  return map.ok() && (map->unfinished.size() > kRecordsMax || map->heads.size() > kSessionsMax);
+}
+
+bool has_checksum(const std::string& map, std::int64_t stored) {
+  const std::uint32_t checksum = crc32c(map);
+  return stored % kEarlierMap == checksum || stored % kEarlierMap == ~checksum;
+}
+
 Result<std::optional<std::string>> last_map(Backend& log, const TopicPartition& maps) {
   WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(maps));
   if (at.last_stable < at.high_watermark) {
@@ -49,7 +67,8 @@ std::string lane_map_topic_of(const std::string& group, const std::string& topic
 std::string take_lane_map(CommitMetadata& metadata) {
   std::string map = std::exchange(metadata.lane_map, {});
   if (!map.empty()) {
-    metadata.processors[kLaneMapChecksumEntry] = crc32c(map);
+    metadata.processors[kLaneMapChecksumEntry] =
+        exceeds_version_0_6(map) ? ~crc32c(map) : crc32c(map);
   }
   return map;
 }
@@ -75,7 +94,7 @@ Status put_lane_map_back(Backend& log, const std::string& group, const TopicPart
   }
   const TopicPartition maps{lane_map_topic_of(group, partition.topic), partition.partition};
   WEIR_TRY_ASSIGN(std::optional<std::string> map, last_map(log, maps));
-  if (!map.has_value() || crc32c(*map) != checksum.mapped() % kEarlierMap) {
+  if (!map.has_value() || !has_checksum(*map, checksum.mapped())) {
     return Error(
         Errc::kCorrupt,
         fmt::format("the lane map of {} at offset {} is not in {}: records above the offset that "

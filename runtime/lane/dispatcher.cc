@@ -525,9 +525,7 @@ std::uint8_t Dispatcher::pause_reasons(const Partition& partition) const {
 
 std::vector<PauseChange> Dispatcher::pauses() {
   std::vector<PauseChange> changes;
-  const std::size_t spilled_records = spilled();
-  is_spill_full_ = spilled_records >= options_.spilled_max ||
-                   (is_spill_full_ && spilled_records > options_.spilled_max / 4 * 3);
+  update_spill_pause();
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     Partition& partition = partitions_[number];
     if (partition.state == State::kUnassigned) {
@@ -542,10 +540,10 @@ std::vector<PauseChange> Dispatcher::pauses() {
     if (partition.tracker->window() <= options_.window_max / 4 * 3) {
       partition.is_window_full = false;
     }
-    if (is_spill_full_) {
+    const bool wanted = pause_reasons(partition) != 0;
+    if (wanted && (is_spill_full_ || tenants_.is_overfull())) {
       note_overrun(partition);
     }
-    const bool wanted = pause_reasons(partition) != 0;
     if (wanted != partition.is_paused) {
       partition.is_paused = wanted;
       changes.push_back({number, wanted});

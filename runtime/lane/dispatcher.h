@@ -68,6 +68,7 @@ struct DispatchOptions {
   bool spills_tenants = false;
   std::function<std::string(ByteView)> tenant_of = {};  // empty: each session is a tenant
   std::uint32_t lanes_max = 1'000'000;
+  std::uint64_t backlog_bytes_max = UINT64_MAX;  // see backlog_bytes(); as spilled_max
 };
 
 struct PauseChange {
@@ -206,6 +207,8 @@ class Dispatcher {
               MonotonicTime now);
   // Records that are left to the log.
   std::size_t spilled() const;
+  // With spills_tenants, the memory that keeps track of them and of the records between them.
+  std::uint64_t backlog_bytes() const;
   // Returns, once, a partition whose tenants wait for a backlog, because it has reached a limit.
   std::optional<std::uint32_t> take_overrun() { return std::exchange(overrun_, std::nullopt); }
 
@@ -361,6 +364,7 @@ class Dispatcher {
   void route_by_tenant(Partition& partition, std::uint64_t seq, const Delivery& delivery);
   // A copy, so that a tenant's records keep no others in memory.
   void send_copy(Partition& partition, Delivery delivery, std::uint64_t tenant);
+  void update_spill_pause();
   void note_overrun(const Partition& partition);
   void drop_spilled(std::uint32_t number);
 

@@ -84,7 +84,7 @@ std::uint64_t Dispatcher::tenant_of(const Delivery& delivery) const {
 [[gnu::noinline]] void Dispatcher::route_by_tenant(Partition& partition, std::uint64_t seq,
                                                    const Delivery& delivery) {
   const std::uint64_t tenant = tenant_of(delivery);
-  if (tenants_.hold_back({delivery.partition, tenant}, seq)) {
+  if (tenants_.hold_back({delivery.partition, tenant}, delivery.hash, seq)) {
     ++counters_.spilled;
   } else if (!hold_back(partition, seq, delivery.hash)) {
     send_copy(partition, delivery, tenant);
@@ -191,7 +191,8 @@ void Dispatcher::deliver_refill(const Refill& refill, std::uint64_t seq, std::ui
   if (!options_.spills_tenants) {
     send(partition, held, delivery);
   } else if (!refill.is_tenant || !partition.spilled.hold_back(delivery.hash, seq)) {
-    send_copy(partition, delivery, tenant_of(delivery));
+    // The tenant whose room it was read for pays, even if the session has another one by now.
+    send_copy(partition, delivery, refill.is_tenant ? refill.session_hash : tenant_of(delivery));
   }
 }
 
@@ -215,11 +216,13 @@ void Dispatcher::refill(const Refill& refill, RecordBlock block,
 
 void Dispatcher::refill_tenant(const Refill& refill, std::uint32_t block) {
   const RecordViews& records = blocks_[block].block.records;
+  const TenantBacklogs::Key key{refill.partition, refill.session_hash};
   std::uint32_t next = 0;
   for (const Offset offset : refill.offsets) {
     const bool is_there = next < records.size() && records[next].offset == offset;
-    deliver_refill(refill, tenants_.pop({refill.partition, refill.session_hash}), block,
-                   is_there ? &next : nullptr);
+    const std::uint64_t seq = tenants_.waiting(key).front();
+    tenants_.pop(key, partitions_[refill.partition].tracker->session_of(seq));
+    deliver_refill(refill, seq, block, is_there ? &next : nullptr);
     next += is_there ? 1U : 0U;
   }
 }
@@ -258,9 +261,31 @@ std::size_t Dispatcher::spilled() const {
   return records;
 }
 
+std::uint64_t Dispatcher::backlog_bytes() const {
+  constexpr std::uint64_t kTrackedRecordBytes = 17;  // see CommitTracker
+  if (!options_.spills_tenants) {
+    return 0;
+  }
+  std::uint64_t bytes = tenants_.index_bytes();
+  for (const Partition& partition : partitions_) {
+    bytes += partition.spilled.records() * sizeof(std::uint64_t);
+    bytes += partition.tracker != nullptr ? partition.tracker->window() * kTrackedRecordBytes : 0;
+  }
+  return bytes;
+}
+
+void Dispatcher::update_spill_pause() {
+  const auto is_full = [this](std::uint64_t used, std::uint64_t limit) {
+    return used >= limit || (is_spill_full_ && used > limit / 4 * 3);
+  };
+  is_spill_full_ = is_full(spilled(), options_.spilled_max) ||
+                   is_full(backlog_bytes(), options_.backlog_bytes_max);
+}
+
 void Dispatcher::note_overrun(const Partition& partition) {
   const auto number = static_cast<std::uint32_t>(&partition - partitions_.data());
-  if (!has_overrun_ && tenants_.records(number) > 0) {
+  if (!has_overrun_ && (tenants_.records(number) > 0 || tenants_.is_overfull() ||
+                        (options_.spills_tenants && !partition.spilled.empty()))) {
     has_overrun_ = true;
     overrun_ = number;
   }

@@ -26,12 +26,15 @@ constexpr Duration kWaitingPoll = std::chrono::milliseconds(20);
 // An early commit waits so long for unfinished records, so that those of one fetch share it.
 constexpr Duration kUnfinishedWait = std::chrono::milliseconds(2);
 
-// The other half of the share is for effects that wait for a transaction.
+// Held records may take one half, and tenants' backlogs the other. Effects that wait for a
+// transaction get what they leave.
+std::uint64_t half_share() {
+  constexpr std::size_t kBytesMin = 1U << 20U;
+  return std::max(MemoryBudget::process().share(MemoryUse::kSessions) / 2, kBytesMin);
+}
+
 std::uint64_t held_bytes_max(const SessionOptions& options) {
-  constexpr std::size_t kHeldBytesMin = 1U << 20U;
-  return std::min<std::uint64_t>(
-      options.buffer_bytes_max,
-      std::max(MemoryBudget::process().share(MemoryUse::kSessions) / 2, kHeldBytesMin));
+  return std::min<std::uint64_t>(options.buffer_bytes_max, half_share());
 }
 
 bool spills_tenants(const SessionOptions& options, const SessionEngine::Parts& parts) {
@@ -42,8 +45,7 @@ bool spills_tenants(const SessionOptions& options, const SessionEngine::Parts& p
 std::size_t backlog_limit(std::uint32_t given, bool has_tenants) {
   constexpr std::size_t kRecordBytes = 24;
   constexpr std::size_t kRecordsMax = 1U << 25U;  // every commit visits them
-  const std::size_t fitting =
-      MemoryBudget::process().share(MemoryUse::kSessions) / 2 / kRecordBytes;
+  const std::size_t fitting = half_share() / kRecordBytes;
   return has_tenants && given == SessionOptions().window_records_max
              ? std::clamp<std::size_t>(fitting, given, kRecordsMax)
              : given;
@@ -84,7 +86,8 @@ DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t po
           .has_gap_guard = options.has_gap_guard,
           .spills_tenants = has_tenants,
           .tenant_of = parts.tenant_of,
-          .lanes_max = options.lanes_max};
+          .lanes_max = options.lanes_max,
+          .backlog_bytes_max = half_share()};
 }
 
 LaneOptions lane_options(const SessionOptions& options, const SessionEngine::Parts& parts) {
@@ -529,7 +532,7 @@ Status SessionEngineImpl::run_once(Duration timeout) {
   if (is_closed_) {
     return Error(Errc::kClosed, "the session engine was closed");
   }
-  held_charge_.set(dispatcher_.bytes());
+  held_charge_.set(dispatcher_.bytes() + dispatcher_.backlog_bytes());
   WEIR_TRY(Status(poll_failure_));
   WEIR_TRY(parts_.group->poll());
   WEIR_TRY(std::exchange(callback_error_, {}));

@@ -19,8 +19,9 @@ Result<bool> SessionEngineImpl::read_spilled() {
   }
   if (const std::optional<std::uint32_t> number = dispatcher_.take_overrun()) {
     WEIR_WARN(
-        "a tenant's backlog in {} has reached a limit and delays the other tenants; raise "
-        "session.tenant.rate.max, or see docs/tasks/tenants.md",
+        "the backlog of one or more tenants in {} has reached a limit and delays the other "
+        "tenants; raise session.tenant.rate.max or weir.memory.max.bytes, or see "
+        "docs/tasks/tenants.md",
         names_[*number].to_string());
   }
   if (!spill_reader_->is_reading()) {
@@ -37,8 +38,7 @@ Result<bool> SessionEngineImpl::read_spilled() {
     if (found->block.records.size() < wanted.size()) {
       WEIR_WARN(
           "{} waiting records of a hot session or tenant were deleted from {} before they were "
-          "handled, "
-          "between offsets {} and {}; check the topic's retention.ms and cleanup.policy",
+          "handled, between offsets {} and {}; check the topic's retention.ms and cleanup.policy",
           wanted.size() - found->block.records.size(), names_[found->refill.partition].to_string(),
           wanted.front().value(), wanted.back().value());
     }

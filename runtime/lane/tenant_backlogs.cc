@@ -34,19 +34,26 @@ bool TenantBacklogs::has_room(Key key) const {
          held->second + bytes_ < shared_bytes_;
 }
 
-bool TenantBacklogs::hold_back(Key key, std::uint64_t seq) {
-  auto entry = waiting_.find(key);
-  if (entry == waiting_.end()) {
-    if (has_room(key)) {
-      return false;
-    }
-    if (const auto [first, end] = tenants_of(waiting_, key.first);
-        std::cmp_greater_equal(std::distance(first, end), kWaitingTenantsMax)) {
-      return false;
-    }
-    entry = waiting_.try_emplace(key).first;
+bool TenantBacklogs::may_begin_to_wait(Key key) const {
+  if (has_room(key)) {
+    return false;
   }
-  entry->second.push_back(seq);
+  const auto [first, end] = tenants_of(waiting_, key.first);
+  return std::cmp_less(std::distance(first, end), kWaitingTenantsMax);
+}
+
+bool TenantBacklogs::hold_back(Key key, std::uint64_t session, std::uint64_t seq) {
+  if (const auto sessions = sessions_.find(key.first); sessions != sessions_.end()) {
+    if (const auto known = sessions->second.find(session); known != sessions->second.end()) {
+      key.second = known->second.tenant;
+    }
+  }
+  if (!waiting_.contains(key) && !may_begin_to_wait(key)) {
+    return false;
+  }
+  waiting_[key].push_back(seq);
+  WaitingSession& entry = sessions_[key.first][session];
+  entry = {.tenant = key.second, .records = entry.records + 1};
   ++records_;
   return true;
 }
@@ -63,15 +70,29 @@ std::optional<TenantBacklogs::Key> TenantBacklogs::next_hungry() {
   return std::nullopt;
 }
 
-std::uint64_t TenantBacklogs::pop(Key key) {
+void TenantBacklogs::pop(Key key, std::uint64_t session) {
   std::deque<std::uint64_t>& sequences = waiting_.at(key);
-  const std::uint64_t seq = sequences.front();
   sequences.pop_front();
   --records_;
   if (sequences.empty()) {
     waiting_.erase(key);
   }
-  return seq;
+  WaitingSessions& sessions = sessions_.at(key.first);
+  if (--sessions.at(session).records == 0) {
+    sessions.erase(session);
+  }
+  if (sessions.empty()) {
+    sessions_.erase(key.first);
+  }
+}
+
+std::uint64_t TenantBacklogs::index_bytes() const {
+  constexpr std::uint64_t kSessionBytes = 64;  // its node and buckets
+  std::uint64_t bytes = records_ * sizeof(std::uint64_t);
+  for (const auto& [partition, sessions] : sessions_) {
+    bytes += sessions.size() * kSessionBytes;
+  }
+  return bytes;
 }
 
 std::size_t TenantBacklogs::records(std::uint32_t partition) const {
@@ -86,6 +107,7 @@ std::size_t TenantBacklogs::drop(std::uint32_t partition) {
   const std::size_t count = records(partition);
   const auto [first, end] = tenants_of(waiting_, partition);
   waiting_.erase(first, end);
+  sessions_.erase(partition);
   records_ -= count;
   return count;
 }

@@ -1,8 +1,12 @@
 // One tenant's backlog beside another tenant, in virtual time.
+#include "operators/commit/lane_map_topic.h"
 #include "tests/operators/session/session_world.h"
 #include "tests/support/captured_log.h"
 
 #include <weir/operators/lanes.h>
+#include <weir/runtime/crc32c.h>
+#include <weir/runtime/lane_map.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -130,6 +134,86 @@ TEST(TenantBacklog, ThatFillsTheWindowIsReported) {
   world.start();
   world.run_ok();
   EXPECT_THAT(log.text(), ::testing::HasSubstr("delays the other tenants"));
+}
+
+TEST(TenantBacklog, KeepsTheOrderOfASessionThatChangesItsTenant) {
+  TenantWorld world(HotSession::kPause, 1);
+  world.options.lanes.tenant_rate_max = 1e6;
+  world.options.tenant_of = [calls = 0](ByteView) mutable {
+    return std::to_string(++calls / 4'000);
+  };
+  world.flood('a', 100, 12'000);
+  world.start();
+  world.run_to_end();
+  EXPECT_GT(world.processor->signals().spilled, 0U);
+}
+
+TEST(TenantBacklog, OfTooManyTenantsIsReported) {
+  // More than can wait in the log, and so many that none exceeds its assured share.
+  for (const auto& [tenants, records] : {std::pair(100, 40'000), std::pair(2'000, 12'000)}) {
+    const testing::CapturedLog log;
+    TenantWorld world(HotSession::kPause, 1);
+    world.options.tenant_of = {};
+    world.flood('a', tenants, records);
+    world.start();
+    world.run_ok();
+    EXPECT_THAT(log.text(), ::testing::HasSubstr("delays the other tenants")) << tenants;
+  }
+}
+
+TEST(TenantBacklog, StaysWithinTheMemoryBudget) {
+  constexpr int kRecords = 100'000;
+  const MemoryBudget::Limit limit(16U << 20U);
+  const testing::CapturedLog log;
+  TenantWorld world(HotSession::kAuto, 1);
+  world.flood('a', 100, kRecords, 100);  // a limit can be exceeded by one poll
+  world.start();
+  for (int i = 0; i < 20; ++i) {
+    world.run_ok();
+  }
+  const SessionSignals signals = world.processor->signals();
+  const std::size_t used = MemoryBudget::process().used(MemoryUse::kSessions);
+  EXPECT_GT(used, signals.bytes + (24 * signals.spilled / 2));
+  EXPECT_LE(used, MemoryBudget::process().share(MemoryUse::kSessions));
+  EXPECT_THAT(log.text(), ::testing::HasSubstr("delays the other tenants"));
+}
+
+TEST(TenantBacklog, ThatRetentionDeletesIsReportedAndTheRestHandledInOrder) {
+  const testing::CapturedLog log;
+  TenantWorld world(HotSession::kPause, 1);
+  world.options.lanes.tenant_rate_max = 1'000;
+  world.flood('a', 6'000, 6'000, 500);
+  world.flood('b', 1, 1);
+  world.start();
+  world.run_until_committed("b0");
+  ASSERT_TRUE(world.backend.admin().delete_records({"chat", PartitionId(0)}, Offset(5'900)).ok());
+  world.run_to_end();
+  EXPECT_THAT(log.text(),
+              ::testing::HasSubstr("were deleted from chat-0 before they were handled"));
+  ASSERT_GT(world.called.size(), 100U);
+  for (std::size_t i = 0; i < 100; ++i) {
+    EXPECT_EQ(world.called[world.called.size() - 100 + i], "a" + std::to_string(5'900 + i));
+  }
+}
+
+// That version compares the plain checksum, and keeps at most 8,192 records or 512 sessions.
+TEST(TenantBacklog, HasALaneMapThatVersion06RefusesIfItWouldShortenIt) {
+  const auto is_accepted = [](LaneMap::Form form, std::int64_t count) {
+    LaneMap map{.base = Offset(0), .last = Offset(count)};
+    map.form = form;
+    for (std::int64_t i = 0; i < count; ++i) {
+      map.unfinished.emplace_back(i);
+      map.heads.push_back({static_cast<std::uint64_t>(i), Offset(i)});
+    }
+    CommitMetadata metadata;
+    metadata.lane_map = encode_lane_map({&map, 1}, internal::kLaneMapBytesMax);
+    const std::uint32_t checksum = crc32c(internal::take_lane_map(metadata));
+    return metadata.processors.at(internal::kLaneMapChecksumEntry) == checksum;
+  };
+  EXPECT_TRUE(is_accepted(LaneMap::Form::kOffsets, 8'192));
+  EXPECT_FALSE(is_accepted(LaneMap::Form::kOffsets, 8'193));
+  EXPECT_TRUE(is_accepted(LaneMap::Form::kSessions, 512));
+  EXPECT_FALSE(is_accepted(LaneMap::Form::kSessions, 513));
 }
 
 // The second run has no limit, and must still know what the first one has finished.

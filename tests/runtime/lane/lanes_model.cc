@@ -80,6 +80,10 @@ void LanesModel::choose_pacing() {
   if (dispatch_.spills_tenants) {
     dispatch_.bytes_max = 5'000 + rng_.below(50'000);
     dispatch_.lanes_max = lanes_.lanes_max;
+    dispatch_.backlog_bytes_max = rng_.chance(1, 3) ? 500 + rng_.below(5'000) : UINT64_MAX;
+    if (rng_.chance(1, 2)) {  // sessions change their tenant
+      dispatch_.tenant_of = [this](ByteView) { return std::to_string(rng_.below(3)); };
+    }
     lanes_.spilled_lanes_max =
         lanes_.spills_hot ? UINT32_MAX : static_cast<std::uint32_t>(rng_.below(3));
     lanes_.spills_hot = true;
