@@ -1,7 +1,9 @@
 #include "operators/plan/plan.h"
+#include "operators/session/lanes_attempt.h"
 
 #include <weir/operators/internal/lanes_settings.h>
 #include <weir/operators/lanes.h>
+#include <weir/runtime/logger.h>
 #include <weir/runtime/session_settings.h>
 
 #include <fmt/format.h>
@@ -50,6 +52,20 @@ Topology with_lanes_stages(const Topology& topology,
   return Topology(std::move(plan));
 }
 
+template <class Handler>
+Handler with_history(Handler handler, bool has_event_times) {
+  if (!handler) {
+    return handler;
+  }
+  return
+      [handler = std::move(handler), has_event_times](const SessionRecord& record, auto& session) {
+        if (auto* const attempt = dynamic_cast<LanesAttempt*>(&session)) {
+          attempt->treat_as_history(has_event_times);
+        }
+        return handler(record, session);
+      };
+}
+
 }  // namespace
 
 Topology with_lanes_options(const Topology& topology,
@@ -61,6 +77,19 @@ Topology with_lanes_options(const Topology& topology,
 Topology with_replayed_lanes(const Topology& topology) {
   return with_lanes_stages(topology, [](LanesStage& stage) {
     stage.is_replay = true;
+    return Status();
+  });
+}
+
+Topology with_lanes_on_files(const Topology& topology, bool has_event_times) {
+  return with_lanes_stages(topology, [&](LanesStage& stage) {
+    stage.handler = with_history(std::move(stage.handler), has_event_times);
+    stage.async_handler = with_history(std::move(stage.async_handler), has_event_times);
+    if (stage.options.lanes.rate_max > 0 || stage.options.lanes.tenant_rate_max > 0) {
+      WEIR_WARN(
+          "the rate limits of lanes also apply on files, because their calls are real; to run "
+          "without them, set session.rate.max and session.tenant.rate.max to 0");
+    }
     return Status();
   });
 }

@@ -1,3 +1,5 @@
+#include "operators/session/lanes_attempt.h"
+
 #include <weir/operators/internal/lane_timers.h>
 #include <weir/runtime/endian.h>
 #include <weir/runtime/logger.h>
@@ -66,13 +68,11 @@ class BatchSpan {
     while (delay_ms < known && !shortest_delay_ms_.compare_exchange_weak(known, delay_ms)) {
     }
   }
-  bool is_first_miss() { return !has_missed_.exchange(true); }
 
  private:
   static constexpr std::int64_t kSpanMaxMs = 1'000;
 
   std::atomic<std::int64_t> shortest_delay_ms_{INT64_MAX};
-  std::atomic<bool> has_missed_{false};
 };
 
 // What all attempts of the lanes have in common.
@@ -141,6 +141,7 @@ class TimedAttempt {
       }
     }
     pending_ = std::move(times);
+    take_earliest_timer();
     limit_batch();
     return Outcome::ok();
   }
@@ -161,10 +162,26 @@ class TimedAttempt {
     session_.limit_waiting(batched_);
   }
 
-  // The handler has set the timer.
-  void note_timer(Timestamp time) {
-    setup_.span->note_timer(time - latest_);
-    if (batched_ > 0 && time - latest_ <= latest_ - earliest_ && setup_.span->is_first_miss()) {
+  // Of those that were set since the last call, including cancelled ones; INT64_MAX: none.
+  Timestamp take_earliest_timer() {
+    auto* const attempt = dynamic_cast<LanesAttempt*>(&session_);
+    return attempt == nullptr ? INT64_MAX : std::exchange(attempt->earliest_timer, INT64_MAX);
+  }
+
+  // `times` are set after the handler. Each warning shortens the span, which bounds their number.
+  void check_new_timers(const LaneTimes& times) {
+    const auto kept = std::ranges::find_if(
+        times, [&](Timestamp time) { return !std::ranges::binary_search(pending_, time); });
+    bool is_missed = false;
+    if (kept != times.end()) {  // it may stand for the timers of all records of the batch
+      setup_.span->note_timer(*kept - latest_);
+      is_missed = *kept - latest_ <= latest_ - earliest_;
+    }
+    if (const Timestamp set = take_earliest_timer(); set <= latest_) {
+      setup_.span->note_timer(set - earliest_);
+      is_missed = true;
+    }
+    if (batched_ > 0 && is_missed) {
       WEIR_WARN(
           "a timer may have had to fire between the records of the batch at offset {} of {}; later "
           "batches are shorter, and session.batch.records.max=1 rules this out",
@@ -193,10 +210,10 @@ class TimedAttempt {
   // A request has timestamp 0, so that it does not advance the time of the clock's task.
   Status request_wake_ups() {
     WEIR_TRY_ASSIGN(const LaneTimes times, read_lane_times(session_));
+    if (has_event_time() && !is_wake_up()) {
+      check_new_timers(times);
+    }
     for (const Timestamp time : times) {
-      if (has_event_time() && !is_wake_up() && !std::ranges::binary_search(pending_, time)) {
-        note_timer(time);
-      }
       if (!std::ranges::binary_search(requested_, time)) {
         char value[sizeof(Timestamp)];
         store_be(value, time);
@@ -249,6 +266,9 @@ Status set_lane_timer(SessionContext& session, Timestamp time) {
                              times.size()));
   }
   times.insert(at, time);
+  if (auto* const attempt = dynamic_cast<LanesAttempt*>(&session)) {
+    attempt->earliest_timer = std::min(attempt->earliest_timer, time);
+  }
   return write_lane_times(session, times);
 }
 

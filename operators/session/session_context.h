@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/session/lanes_attempt.h"
 #include "operators/session/session_effects.h"
 
 #include <weir/operators/session.h>
@@ -11,7 +12,7 @@ namespace weir::internal {
 
 // What a context of either kind does with the attempt's scope. Borrows it.
 template <class Base>
-class ScopedContext : public Base {
+class ScopedContext : public Base, public LanesAttempt {
  public:
   ScopedContext(SessionEffects::Scope& scope, const Clock& clock, Duration handler_timeout)
       : scope_(scope),
@@ -30,6 +31,7 @@ class ScopedContext : public Base {
   }
   void set_input_check(InputCheck check) override { scope_.set_input_check(check); }
   void limit_waiting(std::size_t count) override { scope_.limit_waiting(count); }
+  void treat_as_history(bool has_event_times) override { scope_.treat_as_history(has_event_times); }
   void add_calls(int count) override { scope_.add_calls(count); }
   std::span<const RecordView* const> waiting() const override { return scope_.waiting(); }
   void take_waiting(std::size_t count) override { scope_.take_waiting(count); }

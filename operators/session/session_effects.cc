@@ -37,8 +37,8 @@ void warn_of_replay(const SessionShared& shared) {
   if (!shared.has_warned_of_replay.exchange(true)) {
     WEIR_WARN(
         "results can differ from the live run's, where they depended on the duration of calls: in "
-        "a replay, has_newer_record() is false and a batch spans at most session.batch.wait.ms "
-        "group={}",
+        "a replay or on files, has_newer_record() is false and a batch spans at most "
+        "session.batch.wait.ms of event time group={}",
         shared.options.group);
   }
 }
@@ -58,12 +58,25 @@ bool SessionEffects::Scope::reaches_handler(const RecordView& record, SessionCon
   return is_input;
 }
 
+void SessionEffects::Scope::treat_as_history(bool has_event_times) {
+  is_history_ = true;
+  if (offered_ == 0) {
+    return;
+  }
+  warn_of_replay(*shared_);
+  const std::int64_t wait_ms = shared_->options.lanes.batch_wait / std::chrono::milliseconds(1);
+  const auto end = std::ranges::find_if(attempt_.waiting, [&](const RecordView* record) {
+    return has_event_times && std::abs(record->timestamp - attempt_.record->timestamp) > wait_ms;
+  });
+  limit_waiting(static_cast<std::size_t>(end - attempt_.waiting.begin()));
+}
+
 // A handler may give up its record for a newer one, so only those count that it is going to get.
 bool SessionEffects::Scope::has_newer_record(SessionContext& context) {
   if (runs_ == nullptr) {
     return false;
   }
-  if (shared_->host.is_replay) {
+  if (is_history_) {
     warn_of_replay(*shared_);
     return false;
   }
@@ -279,24 +292,15 @@ SessionEffects::Scope SessionEffects::begin_attempt(const Attempt& attempt) {
   WEIR_ASSERT(cached != nullptr);  // on_assigned() comes before the first attempt
   Scope scope(shared_, contexts_, cached, attempt, runs_);
   if (!attempt.waiting.empty() && is_new_input(*attempt.record)) {
-    scope.offered_ = static_cast<std::uint16_t>(count_offered(attempt, *cached));
+    const auto end = std::ranges::find_if(attempt.waiting, [&](const RecordView* record) {
+      return !is_new_input(*record) || cached->awaits_turn(*record, attempt.session);
+    });
+    scope.offered_ = static_cast<std::uint16_t>(end - attempt.waiting.begin());
+  }
+  if (shared_.host.is_replay) {
+    scope.treat_as_history(true);
   }
   return scope;
-}
-
-// In a replay all records wait, so their timestamps have to tell which ones came together.
-std::size_t SessionEffects::count_offered(const Attempt& attempt,
-                                          const SessionPartition& partition) const {
-  const bool is_replay = shared_.host.is_replay;
-  if (is_replay) {
-    warn_of_replay(shared_);
-  }
-  const std::int64_t wait_ms = shared_.options.lanes.batch_wait / std::chrono::milliseconds(1);
-  const auto end = std::ranges::find_if(attempt.waiting, [&](const RecordView* record) {
-    return !is_new_input(*record) || partition.awaits_turn(*record, attempt.session) ||
-           (is_replay && std::abs(record->timestamp - attempt.record->timestamp) > wait_ms);
-  });
-  return static_cast<std::size_t>(end - attempt.waiting.begin());
 }
 
 Status SessionEffects::check_writes(const Scope& scope) const {

@@ -42,6 +42,8 @@ class SessionEffects {
     void limit_waiting(std::size_t count) {
       offered_ = static_cast<std::uint16_t>(std::min<std::size_t>(offered_, count));
     }
+    // As in LanesAttempt.
+    void treat_as_history(bool has_event_times);
     void add_calls(int count) { calls_ += count; }
     std::span<const RecordView* const> waiting() const;
     void take_waiting(std::size_t count);
@@ -104,6 +106,7 @@ class SessionEffects {
     std::uint16_t taken_ = 0;                     // of waiting()
     std::shared_ptr<const RecordView> redriven_;  // with its original offset
     int calls_ = 1;
+    bool is_history_ = false;
     InputCheck input_check_ = nullptr;  // null: the handler takes every record
     Offset newer_ = kNoOffset;          // of a record that has passed that check
     Offset checked_ = kNoOffset;        // of the last one that was checked
@@ -134,7 +137,6 @@ class SessionEffects {
   void release_partitions() { cached_.clear(); }
 
  private:
-  std::size_t count_offered(const Attempt& attempt, const SessionPartition& partition) const;
   void note_end(const Scope& scope);
   Status check_writes(const Scope& scope) const;
   Status route_outputs(Scope& scope) const;

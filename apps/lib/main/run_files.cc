@@ -4,6 +4,7 @@
 #include "apps/lib/main/replay.h"
 
 #include <weir/log/internal/topic_overlay.h>
+#include <weir/operators/internal/lanes_settings.h>
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
@@ -198,6 +199,11 @@ Result<OrderedRun> run_files_in(const std::string& directory, const Topology& to
                                 const Selection& selection, cli::Notices& notices) {
   const MemoryBudget::Limit memory_limit(options.memory_max_bytes);
   WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options)));
+  if (trial.topics.has_lanes) {
+    const bool has_event_times = std::ranges::any_of(
+        trial.topics.inputs, [](const auto& input) { return input.second.has_payload_time; });
+    trial.topology = internal::with_lanes_on_files(trial.topology, has_event_times);
+  }
   return FileJob(FilePlan::choose(std::move(trial), sources, selection), notices)
       .run(sources, selection);
 }

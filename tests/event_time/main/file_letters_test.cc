@@ -1,4 +1,5 @@
 #include "tests/event_time/main/own_process.h"
+#include "tests/support/captured_log.h"
 
 #include <weir/main.h>
 #include <weir/runtime/internal/temporary_directory.h>
@@ -8,6 +9,7 @@
 #include <gmock/gmock.h>
 
 #include <fstream>
+#include <span>
 #include <stdexcept>
 
 namespace weir::test::event_time::file_letters_test {
@@ -38,12 +40,13 @@ class DeadLettersOfFiles : public ::testing::TestWithParam<bool> {
   Stream<std::string, Message> input() {
     return GetParam() ? builder_.from(kChat, &Message::at) : builder_.from(kChat);
   }
-  Result<FileRun> run(const std::map<std::string, std::string>& settings) {
+  Result<FileRun> run(const std::map<std::string, std::string>& settings,
+                      const char* rows =
+                          "bob,hi,2026-03-02T09:00:09Z\n"
+                          "ann,bad,2026-03-02T09:00:01Z\n"
+                          "ann,bye,2026-03-02T09:00:01Z\n") {
     const std::string path = directory_.create("weir-letters").value() + "/chat.csv";
-    std::ofstream(path) << "user,text,at\n"
-                           "bob,hi,2026-03-02T09:00:09Z\n"
-                           "ann,bad,2026-03-02T09:00:01Z\n"
-                           "ann,bye,2026-03-02T09:00:01Z\n";
+    std::ofstream(path) << "user,text,at\n" << rows;
     return run_files(std::move(builder_).build(), {{kChat, path, &Message::user}},
                      AppOptions::parse(settings).value());
   }
@@ -76,6 +79,51 @@ TEST_P(DeadLettersOfFiles, NameTheirRow) {
   EXPECT_EQ(results.dead_letters[0].error, "HTTP 500");
   EXPECT_EQ(results.dropped.at("dead_letter"), 1U);
   EXPECT_EQ(results.read_all(kReplies).size(), 2U);
+}
+
+// Three requests, days apart.
+class RequestsOfFiles : public DeadLettersOfFiles {
+ protected:
+  template <class Handler>
+  std::vector<std::string> replies(Handler handler) {
+    input().in_lanes(Lanes<std::string, std::string>{"bot"}, handler).to(kReplies);
+    const FileRun results = run({{"session.rate.max", "20"}},
+                                "ann,a,2026-03-02T09:00:00Z\n"
+                                "ann,b,2026-03-04T09:00:00Z\n"
+                                "ann,c,2026-03-06T09:00:00Z\n")
+                                .value();
+    std::vector<std::string> texts;
+    for (const auto& record : results.read_all(kReplies)) {
+      texts.push_back(record.value.value());
+    }
+    return texts;
+  }
+
+  const weir::testing::CapturedLog log_;
+};
+
+INSTANTIATE_TEST_SUITE_P(PayloadTime, RequestsOfFiles, ::testing::Bool());
+
+TEST_P(RequestsOfFiles, AreAllAnsweredByRealCalls) {
+  const auto book = [](const Record<std::string, Message>& request,
+                       LaneContext<std::string, std::string, void>& lane) {
+    if (!lane.has_newer_record() && !lane.is_replay()) {
+      lane.forward({request.key, request.value.text});
+    }
+    return Outcome::ok();
+  };
+  EXPECT_THAT(replies(book), ElementsAre("a", "b", "c"));
+  EXPECT_THAT(log_.text(), ::testing::HasSubstr("has_newer_record() is false"));
+  EXPECT_THAT(log_.text(), ::testing::HasSubstr("rate limits of lanes also apply"));
+}
+
+TEST_P(RequestsOfFiles, FormABatchOnlyWithoutEventTimes) {
+  const auto count = [](std::span<const Record<std::string, Message>> batch,
+                        LaneContext<std::string, std::string, void>& lane) {
+    lane.forward({"ann", std::to_string(batch.size())});
+    return Outcome::ok();
+  };
+  EXPECT_EQ(replies(count).size() == 3, GetParam());
 }
 
 TEST_P(DeadLettersOfFiles, IncludeDroppedRecords) {

@@ -143,6 +143,32 @@ TEST(LanesPacing, AShorterTimerWithinABatchIsReported) {
   EXPECT_THAT(log.text(), HasSubstr("between the records of the batch"));
 }
 
+// The batch sets and cancels the reminder of its first record, which single records would get.
+TEST(LanesPacing, EveryShorterTimerThatItsBatchCancelsIsReported) {
+  ChatWorld world;
+  Timestamp delay = kMinute;
+  world.say("ann", 1);
+  world.start(
+      [&](Batch batch, Lane& lane) {
+        for (const Message& message : batch) {
+          lane.cancel_timer(lane.state().value_or(0));
+          lane.state() = message.timestamp + (&message == &batch.back() ? kMinute : delay);
+          lane.set_timer(*lane.state());
+        }
+        return Outcome::ok();
+      },
+      TimerStore<Text>{"due"}, [](const Text&, Timestamp, Lane&) { return Outcome::ok(); });
+  world.run_for(seconds(1));
+  for (const Timestamp start : {1'000, 2'000}) {
+    const testing::CapturedLog log;
+    delay = start == 1'000 ? 500 : 5;
+    world.say("ann", start);
+    world.say("ann", start + delay + 10);
+    world.run_for(seconds(1));
+    EXPECT_THAT(log.text(), HasSubstr("between the records of the batch")) << delay;
+  }
+}
+
 TEST(LanesPacing, OnlyARecordThatReachesTheHandlerIsNewer) {
   ChatWorld world;
   world.say("ann", 1);
