@@ -606,14 +606,9 @@ std::optional<std::int64_t> AppCore::ahead_max_ms(std::size_t sub_topology) cons
   return ahead_limits_[sub_topology];
 }
 
-bool AppCore::allows_pauses() const {
+AppCore::RecordedChoices AppCore::recorded_choices() const {
   const MutexLock lock(mutex_);
-  return choices_.allows_pauses;
-}
-
-NodeFactories AppCore::chosen_factories() const {
-  const MutexLock lock(mutex_);
-  return choices_.factories;
+  return choices_;
 }
 
 Status AppCore::check_times() {
@@ -681,7 +676,7 @@ Status AppCore::rebalance() {
   WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare(order));
   {
     const MutexLock lock(mutex_);
-    choices_ = {prepared.allows_pauses, prepared.factories};
+    choices_ = {prepared.allows_pauses, prepared.allows_origins, prepared.factories};
   }
   WEIR_TRY(load_states());
   WEIR_TRY(open_guards(prepared.topics));

@@ -68,8 +68,12 @@ class AppCore {
   TaskWarnings& task_warnings() { return task_warnings_; }
   // See TaskParts. Valid once tasks are assigned.
   std::optional<std::int64_t> ahead_max_ms(std::size_t sub_topology) const;
-  bool allows_pauses() const;
-  NodeFactories chosen_factories() const;
+  struct RecordedChoices {
+    bool allows_pauses = false;
+    bool allows_origins = false;
+    NodeFactories factories;
+  };
+  RecordedChoices recorded_choices() const;
   Backend& backend() { return backend_; }
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
@@ -242,10 +246,6 @@ class AppCore {
   Summary summary_ WEIR_GUARDED_BY(mutex_);
   std::vector<RecordedState> states_ WEIR_GUARDED_BY(mutex_);
   AheadLimits ahead_limits_ WEIR_GUARDED_BY(mutex_);
-  struct RecordedChoices {
-    bool allows_pauses = false;
-    NodeFactories factories;
-  };
   RecordedChoices choices_ WEIR_GUARDED_BY(mutex_);
 };
 

@@ -271,6 +271,7 @@ Result<bool> downgrade_application(Backend& log, FileSystem& files, const Applic
   if (lowers_file) {
     in_file->is_ordered = false;
     in_file->allows_pauses = false;
+    in_file->allows_origins = false;
     in_file->reads_families = false;
     WEIR_TRY(replace_file(files, plan_path(folder), internal::encode_recorded_plan(*in_file)));
   }

@@ -357,8 +357,10 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   }
   // A member does not tell its version. Ask before load(): a member has already recorded its plan.
   const bool wants_pauses = std::ranges::any_of(plan_.stores, may_withhold_results);
+  const bool wants_origins =
+      order == RepartitionOrder::kEventTime && plan_order(plan_).has_origins();
   std::optional<std::string> other;
-  if (wants_pauses) {
+  if (wants_pauses || wants_origins) {
     WEIR_TRY_ASSIGN(other, migrator_.find_other_instance());
   }
   WEIR_TRY(migrator_.load());
@@ -388,6 +390,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   }
   NodeFactories factories = choose_pre_aggregations(plan_, migrator_.recorded(), next);
   next.allows_pauses = wants_pauses && !other.has_value();
+  next.allows_origins = wants_origins && !other.has_value();
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));
   WEIR_TRY(check_same_families(next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
@@ -408,13 +411,14 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
     }
   }
   const bool allows_pauses = migrator_.recorded().allows_pauses;
-  if (other.has_value() && !allows_pauses) {
+  if (other.has_value() && wants_pauses && !allows_pauses) {
     WEIR_WARN(
         "a large release takes one commit, because a member may run version 0.3 or earlier; when "
         "all instances are upgraded, stop them all and start them again application={} member={}",
         options_.application_id, *other);
   }
-  return Prepared{std::move(topics), std::move(created), allows_pauses, std::move(factories)};
+  return Prepared{std::move(topics), std::move(created), allows_pauses, std::move(factories),
+                  migrator_.recorded().allows_origins};
 }
 
 // A partition would otherwise have a task of its own here, and belong to a family there.

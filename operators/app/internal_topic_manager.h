@@ -20,6 +20,7 @@ class InternalTopicManager {
     KnownTopics known;
     bool allows_pauses = false;    // see RecordedPlan
     NodeFactories factories = {};  // see TaskParts
+    bool allows_origins = false;   // see RecordedPlan
   };
 
   InternalTopicManager(const Plan& plan, const AppOptions& options, Backend& log,

@@ -52,6 +52,7 @@ TaskManager::TaskManager(AppCore& core, StoreRegistry& registry, TaskSampler& sa
 
 Status TaskManager::create(const TaskSpec& spec, Committer& sink, bool omits_values) {
   const AppOptions& options = core_.options();
+  AppCore::RecordedChoices choices = core_.recorded_choices();
   TaskParts parts{
       .plan = &core_.plan(),
       .id = spec.id,
@@ -76,9 +77,10 @@ Status TaskManager::create(const TaskSpec& spec, Committer& sink, bool omits_val
                 .group = options.application_id},
       .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
       .warnings = &core_.task_warnings(),
-      .allows_pauses = core_.allows_pauses(),
+      .allows_pauses = choices.allows_pauses,
+      .allows_origins = choices.allows_origins,
       .fatal_letters = fatal_letters_.get(),
-      .factories = core_.chosen_factories()};
+      .factories = std::move(choices.factories)};
   if (core_.environment().keeps_state) {
     parts.cache_pacer = [this, interval = std::chrono::milliseconds(parts.commit_interval_ms)](
                             const std::string& store) -> CachePacer& {

@@ -147,8 +147,9 @@ Status GraceBuffer::add(ByteView key, NullableBytes value, const RecordContext& 
   return store_.put(entry, ByteView(value_), context.timestamp);
 }
 
-Status GraceBuffer::release(Timestamp until, const Flow& cause, const std::function<bool()>& pauses,
+Status GraceBuffer::release(Timestamp until, const Flow& cause, Release& release,
                             const Visitor& visit) {
+  release.begin();
   if (earliest_ > until) {
     return {};
   }
@@ -163,11 +164,13 @@ Status GraceBuffer::release(Timestamp until, const Flow& cause, const std::funct
     if (earliest_ > until) {
       return {};
     }
-    if (pauses()) {
+    if (release.should_pause() && release.pause(cause)) {
       resume_at_ = rows->key();
       return {};
     }
     WEIR_TRY(store_.put(rows->key(), {}, row.timestamp));
+    // Those with a rank are of the millisecond before.
+    release.begin_row(row.key, row.rank > 0 ? static_cast<std::uint32_t>(row.rank) : UINT32_MAX);
     WEIR_TRY(visit_buffered(row, rows->value(), cause, visit));
   }
   earliest_ = INT64_MAX;

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "operators/task/release_pauses.h"
+
 #include <weir/operators/internal/flow.h>
 #include <weir/state/key_value_store.h>
 
@@ -31,9 +33,8 @@ class GraceBuffer {
   };
   Status add(ByteView key, NullableBytes value, const RecordContext& context, Rank by);
   // Removes and visits the records that are due at `until`. It stops if
-  // `pauses` returns true; no record up to `until` may be added before the next call.
-  Status release(Timestamp until, const Flow& cause, const std::function<bool()>& pauses,
-                 const Visitor& visit);
+  // `release` pauses; no record up to `until` may be added before the next call.
+  Status release(Timestamp until, const Flow& cause, Release& release, const Visitor& visit);
   // When the last and the first record are due; kNoTimestamp if the buffer is empty.
   Result<Timestamp> latest_due();
   Result<Timestamp> first_due();

@@ -77,13 +77,10 @@ Status HoldingOperator::pass(const Flow& flow) {
 }
 
 Status HoldingOperator::release(const Flow& cause) {
-  release_.begin();
-  return buffer_.release(
-      released_, cause, [&] { return release_.should_pause() && release_.pause(cause); },
-      [&](Flow& flow) {
-        run(flow, [&] { return decode_held(flow); });
-        return site_.task.status();
-      });
+  return buffer_.release(released_, cause, release_, [&](Flow& flow) {
+    run(flow, [&] { return decode_held(flow); });
+    return site_.task.status();
+  });
 }
 
 Status HoldingOperator::decode_held(Flow& flow) {

@@ -283,6 +283,7 @@ class TwoStreamJoin final : public WindowedJoin {
         [&] { return release_->should_pause() && release_->pause(cause, cursor); },
         [&](const UnmatchedKey& row, ByteView bytes) -> Status {
           bounds_.make_room();
+          release_->begin_row(row.key, row.side);
           WEIR_TRY_ASSIGN(const void* key, key_->read(row.key));
           WEIR_TRY_ASSIGN(const void* value, values_[row.side]->read(bytes));
           // If the joiner fails, this is the dead-letter record, not the one that advanced the time.

@@ -198,15 +198,11 @@ class GraceJoin final : public StreamTableJoin {
   void finish_release() override { release_.finish(); }
 
   Status release(const Flow& cause) {
-    release_.begin();
-    return buffer_.release(
-        time_ - grace_ms_, cause, [&] { return release_.should_pause() && release_.pause(cause); },
-        [&](Flow& flow) {
-          run(flow, [&] {
-            return join_buffered(flow.source->key.view(), flow.source->value.view(), flow);
-          });
-          return site_.task.status();
-        });
+    return buffer_.release(time_ - grace_ms_, cause, release_, [&](Flow& flow) {
+      run(flow,
+          [&] { return join_buffered(flow.source->key.view(), flow.source->value.view(), flow); });
+      return site_.task.status();
+    });
   }
 
   Status join_buffered(ByteView key, ByteView value, Flow& flow) {

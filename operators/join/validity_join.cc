@@ -199,6 +199,7 @@ class ValidityJoin final : public JoinOperator {
       }
       WEIR_TRY_ASSIGN(const auto timer, expiry_->pop(expiry_->next_time()));
       if (timer.has_value()) {
+        release_.begin_row(timer->key);
         WEIR_TRY(expire_key(timer->key));
       }
     }

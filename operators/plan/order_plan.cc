@@ -52,7 +52,7 @@ class OrderPlanner {
     connect_parts();
     find_reread_topics();
     plan_releases(plan_, order_);
-    find_tie_users();
+    find_ties();
     for (std::size_t i = 0; i < order_.parts.size(); ++i) {
       OrderPlan::Part& part = order_.parts[i];
       add_upstream(i, part.upstream);
@@ -181,7 +181,7 @@ class OrderPlanner {
   }
 
   // Only one task reads an input record. Lanes order the records of one stamp by their sessions.
-  void find_tie_users() {
+  void find_ties() {
     const auto multiplies = [](const PlanNode& node) {
       return node.withholds_results() || node.traits.inspects_records ||
              node.traits.depends_on_task;
@@ -193,6 +193,9 @@ class OrderPlanner {
           (!order_.parts[writer].holds && !order_.parts[writer].releases) ||
           !any_node(plan_, upstream(plan_, sink, kAcrossTasks), multiplies)) {
         continue;
+      }
+      for (std::size_t i = 0; i < order_.parts.size(); ++i) {
+        order_.parts[i].has_origins |= order_.parts[i].stamps && feeds(i, writer);
       }
       for (const NodeId id : downstream(plan_, readers_of(sink).front(), kWithinTask)) {
         if (shows_order_of_ties(plan_, plan_.nodes[id])) {

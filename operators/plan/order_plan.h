@@ -45,6 +45,8 @@ struct OrderPlan {
     bool converges = false;
     // One of its nodes has a ReleaseRole.
     bool releases = false;
+    // Its results need origins: they lead to a topic in which several tasks write the same stamp.
+    bool has_origins = false;
     // Shared by the sub-topologies that ordered topics connect; one of their indexes.
     std::size_t component = 0;
     bool shares_time = false;  // a part of its component releases
@@ -78,6 +80,7 @@ struct OrderPlan {
 
   // Whether any task needs a TaskOrder.
   bool is_needed() const { return std::ranges::any_of(parts, &Part::is_ordered); }
+  bool has_origins() const { return std::ranges::any_of(parts, &Part::has_origins); }
   bool is_ordered_sink(const PlanNode& node) const {
     return node.kind == NodeKind::kSink && node.is_internal && topics.contains(node.topics.front());
   }

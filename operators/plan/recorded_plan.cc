@@ -16,6 +16,7 @@ constexpr std::uint32_t kFormat = 1;
 constexpr std::uint32_t kOrderedFormat = 2;
 constexpr std::uint32_t kPausingFormat = 3;
 constexpr std::uint32_t kFamiliesFormat = 4;
+constexpr std::uint32_t kOriginsFormat = 5;
 
 using File = operators::RecordedPlanFile;
 
@@ -196,9 +197,10 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
   const std::uint32_t format = plan.is_ordered ? kOrderedFormat : kFormat;
   file.set_format(plan.allows_pauses ? kPausingFormat : format);
-  if (plan.reads_families) {
+  if (plan.reads_families || plan.allows_origins) {
     file.set_base_format(file.format());
-    file.set_format(kFamiliesFormat);
+    file.set_format(plan.allows_origins ? kOriginsFormat : kFamiliesFormat);
+    file.set_reads_families(plan.reads_families && plan.allows_origins);
   }
   file.set_application_id(plan.application_id);
   for (const RecordedPlan::SubTopology& sub_topology : plan.sub_topologies) {
@@ -257,14 +259,16 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
       !file.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Error(Errc::kCorrupt, "the recorded plan is damaged");
   }
-  if (file.format() < kFormat || file.format() > kFamiliesFormat) {
-    return Error(file.format() > kFamiliesFormat ? Errc::kUnsupported : Errc::kCorrupt,
+  if (file.format() < kFormat || file.format() > kOriginsFormat) {
+    return Error(file.format() > kOriginsFormat ? Errc::kUnsupported : Errc::kCorrupt,
                  fmt::format("the recorded plan has format {}; formats up to {} are known",
-                             file.format(), kFamiliesFormat));
+                             file.format(), kOriginsFormat));
   }
   RecordedPlan plan;
-  plan.reads_families = file.format() == kFamiliesFormat;
-  const std::uint32_t format = plan.reads_families ? file.base_format() : file.format();
+  plan.reads_families = file.format() == kFamiliesFormat || file.reads_families();
+  plan.allows_origins = file.format() == kOriginsFormat;
+  const std::uint32_t format =
+      file.format() >= kFamiliesFormat ? file.base_format() : file.format();
   plan.is_ordered = format >= kOrderedFormat;
   plan.allows_pauses = format == kPausingFormat;
   plan.application_id = file.application_id();

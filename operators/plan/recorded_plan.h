@@ -96,6 +96,9 @@ struct RecordedPlan {
   // A task reads several partitions of an input, whose cuts version 0.3 would ignore. Stored as
   // format 4.
   bool reads_families = false;
+  // Repartition topics and committed offsets may hold origins, which version 0.6 would ignore.
+  // Stored as format 5, which implies is_ordered and is cleared with it.
+  bool allows_origins = false;
   // Only for tools; a change needs no migration. Empty in plans up to version 0.4.
   OutputTypes outputs = {};
   std::map<std::string, InputUse> inputs = {};  // likewise; empty in plans up to version 0.5

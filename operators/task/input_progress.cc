@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -21,6 +22,10 @@ class ProgressWriter {
   void add_stamp(Stamp stamp) {
     add_signed(stamp.time);
     add_unsigned(stamp.tie);
+  }
+  void add_origin(ByteView origin) {
+    add_unsigned(origin.size());
+    bytes.append(origin);
   }
 
   std::string bytes;
@@ -40,6 +45,15 @@ class ProgressReader {
   Stamp take_stamp() {
     const Timestamp time = take_signed();
     return {time, take_unsigned()};
+  }
+  // Empty if the bytes end here.
+  ByteView take_origin() {
+    const std::uint64_t size = at_ == end_ ? 0 : take_unsigned();
+    if (!is_valid() || size > static_cast<std::uint64_t>(end_ - at_)) {
+      at_ = nullptr;
+      return {};
+    }
+    return {std::exchange(at_, at_ + size), size};
   }
   bool is_valid() const { return at_ != nullptr; }
 
@@ -96,6 +110,13 @@ std::string encode_input_progress(const InputProgress& progress) {
     out.add_unsigned(step.key.writer);
     out.add_signed(step.key.offset.value());
   }
+  const auto has_origin = [](const Cursor::Step& step) { return !step.key.origin.empty(); };
+  if (!progress.last_origin.empty() || std::ranges::any_of(progress.cursor.steps(), has_origin)) {
+    out.add_origin(progress.last_origin);
+    for (const Cursor::Step& step : progress.cursor.steps()) {
+      out.add_origin(step.key.origin);
+    }
+  }
   return out.bytes;
 }
 
@@ -110,12 +131,17 @@ std::optional<InputProgress> decode_input_progress(ByteView bytes) {
   progress.seen = in.take_signed();
   const Timestamp release = in.take_signed();
   progress.release = release < 0 ? INT64_MAX : release;
-  for (std::uint64_t steps = in.take_unsigned(); steps > 0 && in.is_valid(); --steps) {
-    Cursor::Step step;
+  std::vector<Cursor::Step> steps;
+  for (std::uint64_t left = in.take_unsigned(); left > 0 && in.is_valid(); --left) {
+    Cursor::Step& step = steps.emplace_back();
     step.end = Offset(in.take_signed());
     step.key.stamp = in.take_stamp();
     step.key.writer = static_cast<std::uint32_t>(in.take_unsigned());
     step.key.offset = Offset(in.take_signed());
+  }
+  progress.last_origin = in.take_origin();
+  for (Cursor::Step& step : steps) {
+    step.key.origin = in.take_origin();
     progress.cursor.add(step);
   }
   return in.is_valid() ? std::optional(progress) : std::nullopt;

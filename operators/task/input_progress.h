@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 namespace weir::internal {
@@ -20,9 +21,18 @@ struct OrderKey {
   Stamp stamp;
   std::uint32_t writer = 0;
   Offset offset;
+  std::string origin = {};
 
-  friend auto operator<=>(const OrderKey&, const OrderKey&) = default;
+  friend bool operator==(const OrderKey&, const OrderKey&) = default;
+  friend auto operator<=>(const OrderKey& a, const OrderKey& b) {
+    return std::tie(a.stamp, a.origin, a.writer, a.offset) <=>
+           std::tie(b.stamp, b.origin, b.writer, b.offset);
+  }
 };
+
+inline OrderKey order_key(const Place& place, Offset offset) {
+  return {place.stamp, place.writer, offset, std::string(place.origin())};
+}
 
 // Which records above the committed offset have been processed. Pure.
 //
@@ -70,12 +80,15 @@ struct InputProgress {
   Cursor cursor = {};
   // More results with the stamp `last` follow. It is not encoded; progress_of() derives it.
   bool has_paused_release = false;
+  std::string last_origin = {};  // the highest of the task's results with the stamp `last`
 
   friend bool operator==(const InputProgress&, const InputProgress&) = default;
 };
 
 // With a cursor of up to six steps.
 inline constexpr std::size_t kInputProgressBytesMax = 320;
+// What its origins add.
+inline constexpr std::size_t kProgressOriginsBytesMax = 7 * (1 + kOriginBytesMax);
 
 // Empty for InputProgress().
 std::string encode_input_progress(const InputProgress& progress);

@@ -81,7 +81,7 @@ std::string OperatorTimes::paused() const {
 bool OperatorTimes::has_room_for_paused(std::string_view bytes) const {
   OperatorTimes times = *this;
   times.set_paused(bytes);
-  return times.check_size(kInputProgressBytesMax).ok();
+  return times.check_size(kInputProgressBytesMax + kProgressOriginsBytesMax).ok();
 }
 
 void OperatorTimes::set_paused(std::string_view bytes) {

@@ -1,6 +1,7 @@
 #include "operators/task/ordered_input.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace weir::internal {
@@ -9,6 +10,11 @@ namespace {
 // Copies of this many records stay in the first-level cache.
 constexpr std::size_t kReleasedMax = 256;
 
+// Of two records with the same stamp.
+auto tie_of(const Place& place, Offset offset) {
+  return std::tuple(place.origin(), place.writer, offset);
+}
+
 }  // namespace
 
 void unstamp(RecordBlock& block, const Cursor& cursor, std::vector<Place>* places) {
@@ -16,7 +22,7 @@ void unstamp(RecordBlock& block, const Cursor& cursor, std::vector<Place>* place
   std::size_t kept = 0;
   for (RecordView& record : block.records) {
     const Place place = record.headers.empty() ? Place() : take_stamp_header(record);
-    if (record.offset < covered_end && cursor.covers({place.stamp, place.writer, record.offset})) {
+    if (record.offset < covered_end && cursor.covers(order_key(place, record.offset))) {
       continue;
     }
     if (places != nullptr) {
@@ -37,7 +43,9 @@ void OrderedInput::start(Offset position, LeaderEpoch epoch, Cursor cursor) {
 }
 
 bool OrderedInput::follows(const Run& a, const Run& b) {
-  return a.stamp.time != b.stamp.time ? a.stamp.time > b.stamp.time : a.key() > b.key();
+  return a.stamp != b.stamp
+             ? a.stamp > b.stamp
+             : tie_of(*a.place, a.record->offset) > tie_of(*b.place, b.record->offset);
 }
 
 void OrderedInput::push_run(Blocks::iterator block, std::size_t begin, std::size_t end) {
@@ -63,7 +71,7 @@ void OrderedInput::add(RecordBlock block) {
     std::size_t begin = 0;
     for (std::size_t i = 1; i < all.size(); ++i) {
       const auto order = all[i].stamp <=> all[i - 1].stamp;
-      if (std::is_lt(order) || (std::is_eq(order) && all[i].writer < all[i - 1].writer)) {
+      if (std::is_lt(order) || (std::is_eq(order) && tie_of(all[i], {}) < tie_of(all[i - 1], {}))) {
         push_run(added, std::exchange(begin, i), i);
       }
     }
@@ -122,8 +130,7 @@ OrderedInput::Released OrderedInput::release(Stamp frontier) {
 }
 
 Cursor::Step OrderedInput::last_step() const {
-  const Place& place = released_places_[taken_ - 1];
-  return {released_end_, {place.stamp, place.writer, released_[taken_ - 1].offset}};
+  return {released_end_, order_key(released_places_[taken_ - 1], released_[taken_ - 1].offset)};
 }
 
 void OrderedInput::take(std::size_t count) {

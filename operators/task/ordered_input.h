@@ -70,7 +70,7 @@ class OrderedInput {
     std::size_t size = 0;
     Blocks::iterator block;
 
-    OrderKey key() const { return {stamp, place->writer, record->offset}; }
+    OrderKey key() const { return order_key(*place, record->offset); }
   };
 
   static bool follows(const Run& a, const Run& b);

@@ -168,6 +168,9 @@ bool ProcessorTimers::fire_next(TimerClock clock, Timestamp limit, Timestamp str
     return false;
   }
   if (std::optional<TimerQueue::Timer>& timer = *popped; timer.has_value()) {
+    if (clock == TimerClock::kEventTime) {
+      release_->begin_row(timer->key, static_cast<std::uint64_t>(&store - stores_.data()));
+    }
     fire(store, std::move(*timer), stream_time);
   }
   return true;

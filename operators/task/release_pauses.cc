@@ -73,6 +73,12 @@ bool Release::may_pause() const {
          (pauses_in_records_ || std::ranges::count(nodes_, task_.driven_) != 0);
 }
 
+void Release::begin_row(ByteView key, std::uint64_t rank) {
+  if (task_.stamper_ != nullptr) {
+    task_.stamper_->begin_release(number_, rank, key);
+  }
+}
+
 bool Release::pause(const Flow& cause, ByteView cursor) {
   saved_ = encode_paused(cursor, cause);
   if (!task_.times_.has_room_for_paused(task_.encode())) {
@@ -111,8 +117,10 @@ void Release::resume() {
 Release& ReleasePauses::declare(const NodeSlot& slot, std::string_view name, Release::Resume resume,
                                 Cause cause) {
   const auto found = std::ranges::find(releases_, name, &Release::name_);
+  const auto number = static_cast<std::size_t>(found - releases_.begin());
   Release& release =
       found != releases_.end() ? *found : releases_.emplace_back(*this, name, std::move(resume));
+  release.number_ = number;
   release.nodes_.push_back(slot.id);
   release.pauses_in_records_ = release.pauses_in_records_ && cause == Cause::kAny &&
                                has_isolated_results(*slot.plan, slot.id);

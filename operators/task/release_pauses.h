@@ -56,6 +56,9 @@ class Release {
   }
   // Call before each result. If it returns true, call pause().
   bool should_pause() { return piece_.is_over() && may_pause(); }
+  // Call before the results of each row. The rows that are due together come in the order of `rank`
+  // and `key`, in which the readers of a repartition topic merge those of all tasks.
+  void begin_row(ByteView key, std::uint64_t rank = 0);
   // Returns false if the arguments do not fit into the commit; the release must then continue.
   [[nodiscard]] bool pause(const Flow& cause, ByteView cursor = {});
   bool is_paused() const { return !saved_.empty(); }
@@ -78,6 +81,7 @@ class Release {
 
   ReleasePauses& task_;
   std::string name_;
+  std::size_t number_ = 0;  // among those of the task
   Resume resume_;
   Piece piece_;
   std::vector<NodeId> nodes_;

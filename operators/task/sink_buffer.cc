@@ -79,8 +79,9 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
   if (!headers.empty()) {
     bytes_.append(headers.encoded());
   }
-  if (stamper_ != nullptr && stamper_->append_header(timestamp, bytes_)) {
-    ++header_count;
+  if (const std::uint32_t added =
+          stamper_ != nullptr ? stamper_->append_headers(timestamp, bytes_) : 0) {
+    header_count += added;
     stamper_->count(bytes_.size() - mark.begin);
   }
   const std::uint32_t partition = choose_partition(mark);

@@ -11,6 +11,7 @@ namespace weir::internal {
 namespace {
 
 constexpr std::string_view kStampHeaderName = "\x06_wo";  // with its encoded length
+constexpr std::string_view kOriginHeaderName = "\x06_wk";
 constexpr unsigned kTieCountBits = 36;
 constexpr unsigned kTiePartitionBits = 18;
 constexpr unsigned kTieTopicShift = kTieCountBits + kTiePartitionBits;
@@ -34,6 +35,23 @@ ByteView last_encoded_header(HeadersView headers) {
     at += std::max(length, 0);
   }
   return {at, static_cast<std::size_t>(end - at)};
+}
+
+void drop_last_header(ByteView last, HeadersView& headers) {
+  const ByteView all = headers.encoded();
+  headers = HeadersView(all.substr(0, all.size() - last.size()), headers.count() - 1);
+}
+
+// Returns Place::encoded_origin.
+const char* take_origin_header(HeadersView& headers) {
+  const ByteView header = headers.empty() ? ByteView() : last_encoded_header(headers);
+  constexpr std::size_t kValueAt = kOriginHeaderName.size() + 1;
+  if (!header.starts_with(kOriginHeaderName) || header.size() <= kValueAt ||
+      header.size() > kValueAt + kOriginBytesMax) {
+    return nullptr;
+  }
+  drop_last_header(header, headers);
+  return header.data() + kOriginHeaderName.size();
 }
 
 }  // namespace
@@ -81,6 +99,10 @@ void add_stamp_header(const Place& place, Timestamp timestamp, Headers& headers)
   headers.add(kStampHeaderName.substr(1), ByteView(encoded).substr(kStampHeaderName.size() + 1));
 }
 
+void append_origin_header(ByteView origin, std::string& headers) {
+  headers.append(kOriginHeaderName).append(1, static_cast<char>(2 * origin.size())).append(origin);
+}
+
 Place take_stamp_header(RecordView& record) {
   if (record.headers.empty()) {
     return {};
@@ -106,12 +128,11 @@ Place take_stamp_header(RecordView& record) {
       topic >= kTieTopicMax || partition > kTiePartitionMask || count > kTieCountMask) {
     return {};
   }
-  const ByteView all = record.headers.encoded();
-  record.headers =
-      HeadersView(all.substr(0, all.size() - header.size()), record.headers.count() - 1);
+  drop_last_header(header, record.headers);
   return {{time, (topic << kTieTopicShift) | (partition << kTieCountBits) | count},
           static_cast<std::uint32_t>(writer >> 1U),
-          (writer & 1U) != 0};
+          (writer & 1U) != 0,
+          take_origin_header(record.headers)};
 }
 
 }  // namespace weir::internal

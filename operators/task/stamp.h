@@ -50,20 +50,33 @@ inline bool is_fractional(Stamp stamp) {
 // partitions of the topic. Very high numbers share a value.
 Stamp numbered_stamp(Stamp first, std::uint32_t row_number);
 
+// The most bytes of an origin (Origins).
+inline constexpr std::size_t kOriginBytesMax = 63;
+
 // What the header of a repartition record says.
 struct Place {
   Stamp stamp = kUnstamped;
   std::uint32_t writer = 0;  // orders the records of one stamp
   // No input record caused it, but the wall clock. It cannot be late.
   bool is_untimed = false;
+  // The length and the bytes of its origin in the fetched record; null if it has none.
+  const char* encoded_origin = nullptr;
 
+  // Orders the records of one stamp before `writer` does.
+  ByteView origin() const {
+    return encoded_origin == nullptr
+               ? ByteView()
+               : ByteView(encoded_origin + 1, static_cast<std::size_t>(*encoded_origin) / 2);
+  }
   friend bool operator==(const Place&, const Place&) = default;
 };
 
 // Appends one encoded header. Requires: timestamp >= 0 and place.stamp.time >= 0.
 void append_stamp_header(const Place& place, Timestamp timestamp, std::string& headers);
 void add_stamp_header(const Place& place, Timestamp timestamp, Headers& headers);
-// Removes the header from the record. Without one, the stamp is kUnstamped.
+// Appends the encoded header that may precede that one. Requires: at most kOriginBytesMax bytes.
+void append_origin_header(ByteView origin, std::string& headers);
+// Removes both headers from the record. Without them, the stamp is kUnstamped.
 Place take_stamp_header(RecordView& record);
 
 }  // namespace weir::internal

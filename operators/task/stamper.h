@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/task/origins.h"
 #include "operators/task/stamp.h"
 
 #include <algorithm>
@@ -19,12 +20,23 @@ namespace weir::internal {
 // Threading: confined to the task.
 class Stamper {
  public:
-  explicit Stamper(std::uint32_t writer) : writer_(writer) {}
+  explicit Stamper(std::uint32_t writer, std::optional<Origins> origins = {})
+      : writer_(writer), origins_(std::move(origins)) {}
 
   // Until end_run(), the current record is places[progress]. Borrows both.
-  void begin_run(std::span<const Place> places, const std::size_t& progress) {
+  // `input`: see Origins::begin_record().
+  void begin_run(std::span<const Place> places, const std::size_t& progress,
+                 std::size_t input = 0) {
     places_ = places;
     progress_ = &progress;
+    input_ = input;
+    cause_ = nullptr;
+  }
+  // See Origins. What a record releases counts as its own result.
+  void begin_release(std::size_t release, std::uint64_t rank, ByteView key) {
+    if (origins_.has_value() && places_.empty()) {
+      origins_->begin_release(release, rank, key);
+    }
   }
   void end_run() { places_ = {}; }
   // The task has reached this place.
@@ -46,18 +58,23 @@ class Stamper {
   // The next record gets `place`. Requires: current() returned it since the last commit.
   void backdate_next(const Place& place) { backdated_ = place; }
 
-  // Appends the header and returns true, unless the log is to choose the record's timestamp.
-  bool append_header(Timestamp timestamp, std::string& headers) {
+  // Appends the headers and returns their number: none if the log is to choose the timestamp.
+  std::uint32_t append_headers(Timestamp timestamp, std::string& headers) {
     Place place = current();
     written_ = place.stamp;
     if (backdated_.has_value()) [[unlikely]] {
       place = *std::exchange(backdated_, std::nullopt);
     }
     if (timestamp < 0) {
-      return false;
+      return 0;
+    }
+    const ByteView origin =
+        origins_.has_value() && place.stamp == written_ ? next_origin(*origins_) : ByteView();
+    if (!origin.empty()) {
+      append_origin_header(origin, headers);
     }
     append_stamp_header(place, timestamp, headers);
-    return true;
+    return origin.empty() ? 1 : 2;
   }
   // Adds a stamped record of this size to the memory that readers need.
   void count(std::size_t bytes) { bytes_ += bytes + sizeof(RecordView) + sizeof(Place); }
@@ -65,9 +82,25 @@ class Stamper {
   std::size_t bytes() const { return bytes_; }
   std::size_t take_bytes() { return std::exchange(bytes_, 0); }
   Stamp written() const { return written_; }
+  // Null unless its records have origins.
+  Origins* origins() { return origins_.has_value() ? &*origins_ : nullptr; }
+  const Origins* origins() const { return origins_.has_value() ? &*origins_ : nullptr; }
 
  private:
+  ByteView next_origin(Origins& origins) {
+    if (!places_.empty()) {
+      const Place* const cause = &places_[std::min(*progress_, places_.size() - 1)];
+      if (std::exchange(cause_, cause) != cause) {
+        origins.begin_record(input_, cause->origin());
+      }
+    }
+    return origins.next(written_);
+  }
+
   std::uint32_t writer_;
+  std::optional<Origins> origins_;
+  std::size_t input_ = 0;
+  const Place* cause_ = nullptr;  // the record of the last origin
   std::span<const Place> places_;
   const std::size_t* progress_ = nullptr;
   Stamp written_;

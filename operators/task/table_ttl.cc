@@ -103,6 +103,7 @@ class TableTtlNode final : public Node, public StreamTimer {
       if (entry == nullptr) {
         break;
       }
+      release_.begin_row(Store::key(*entry));
       Flow flow;
       flow.record.timestamp = Store::timestamp(*entry) + ttl_ms_;
       flow.record.stream_time = stream_time;

@@ -102,7 +102,10 @@ void Task::make_order() {
       parts_.id.sub_topology);
   order_ = std::make_unique<TaskOrder>(
       fifos_, context_.late_records(),
-      TaskOrder::Options{part.holds, part.releases, part.shares_time, writer, part.converges});
+      TaskOrder::Options{part.holds, part.releases, part.shares_time, writer, part.converges,
+                         parts_.allows_origins && part.has_origins
+                             ? std::optional(Origins(part.upstream.size()))
+                             : std::nullopt});
   release_pauses_.set_stamper(order_->stamper());
   if (part.releases) {
     release_schedule_ = std::make_unique<ReleaseSchedule>(
@@ -143,7 +146,10 @@ Status Task::build() {
   if (idle_.is_enabled() || !timers_.empty()) {
     timer_time_ = &times_.declare("weir:stream-time");
   }
-  WEIR_TRY(times_.check_size(order_ == nullptr ? 0 : kInputProgressBytesMax));
+  WEIR_TRY(times_.check_size(
+      order_ == nullptr
+          ? 0
+          : kInputProgressBytesMax + (parts_.order->has_origins() ? kProgressOriginsBytesMax : 0)));
   return context_.status();
 }
 
@@ -547,7 +553,7 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
   has_work_ = true;
   progress_ = 0;
   if (order_ != nullptr) {
-    order_->stamper().begin_run(order_->places(), progress_);
+    order_->begin_run(run, progress_);
   }
   const bool is_timed = !is_untimed(run);
   const Result<std::size_t> before_timer =

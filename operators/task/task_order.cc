@@ -33,6 +33,9 @@ void TaskOrder::start(std::size_t input, Offset position, LeaderEpoch epoch,
   offer_.reset();
   last_ = std::max(last_, committed.last);
   stamper_.raise({.stamp = last_, .is_untimed = true});
+  if (Origins* const origins = stamper_.origins()) {
+    origins->restore(committed.last, committed.last_origin);
+  }
   seen_ = std::max({seen_, committed.seen, last_.time});
   release_ = options_.releases ? std::min(release_, committed.release) : release_;
   if (started.options.is_ordered) {
@@ -267,6 +270,19 @@ PartitionGroup::Run TaskOrder::stamp_run(const Choice& choice,
   return {choice.input, records.first(count)};
 }
 
+// Only the records of ordered inputs share their stamps with each other and with releases.
+void TaskOrder::begin_run(const PartitionGroup::Run& run, const std::size_t& progress) {
+  std::size_t ordered = 0;
+  std::size_t number = 0;
+  for (const std::size_t index : tie_order_) {
+    if (inputs_[index].options.is_ordered) {
+      ++ordered;
+      number = index == run.partition ? ordered : number;
+    }
+  }
+  stamper_.begin_run(places_, progress, ordered > 1 || options_.releases ? number : 0);
+}
+
 void TaskOrder::take(const PartitionGroup::Run& run, std::size_t count, bool are_untimed) {
   stamper_.end_run();
   if (count == 0) {
@@ -342,6 +358,9 @@ InputProgress TaskOrder::progress(std::size_t input) const {
         stamp_of_input(key_of(input, fifos_.front(input).front(), of.options.source), last_);
   }
   progress.next = std::max({progress.next, last_, of.committed_next});
+  if (const Origins* const origins = stamper_.origins()) {
+    progress.last_origin = origins->last(last_);
+  }
   if (options_.shares_time) {
     progress.seen = seen_;
     progress.release = release_;

@@ -35,6 +35,7 @@ class TaskOrder {
     bool shares_time = false;
     std::uint32_t writer = 0;
     bool converges = false;  // records that come too late are then not reported
+    std::optional<Origins> origins = {};
   };
   struct InputOptions {
     std::string_view topic;  // for warnings; outlives this object
@@ -46,7 +47,7 @@ class TaskOrder {
 
   // Borrows `fifos`, which has an entry for every input, and `late`.
   TaskOrder(PartitionGroup& fifos, LateRecords& late, const Options& options)
-      : fifos_(fifos), late_(late), options_(options), stamper_(options.writer) {}
+      : fifos_(fifos), late_(late), options_(options), stamper_(options.writer, options.origins) {}
 
   const Options& options() const { return options_; }
   // Inputs have the indexes of their FIFOs.
@@ -100,6 +101,8 @@ class TaskOrder {
   Result<std::optional<PartitionGroup::Run>> next(std::size_t records_max);
   // Those of the run that next() returned.
   std::span<const Place> places() const { return places_; }
+  // Its results are stamped by places()[progress] until take(). Borrows `progress`.
+  void begin_run(const PartitionGroup::Run& run, const std::size_t& progress);
   // The first `count` records of that run were processed. Untimed ones neither advance stream time
   // nor can be late.
   void take(const PartitionGroup::Run& run, std::size_t count, bool are_untimed = false);

@@ -14,7 +14,8 @@ void TieWatch::observe(std::span<const RecordView> records, std::span<const Plac
   for (std::size_t i = 0; i < records.size() && warnings_ != nullptr; ++i) {
     const Place& place = places[i];
     const std::size_t key = std::hash<ByteView>()(records[i].key.view_or_empty());
-    if (std::exchange(stamp_, place.stamp) != place.stamp) {
+    if (std::exchange(stamp_, place.stamp) != place.stamp || origin_ != place.origin()) {
+      origin_ = place.origin();
       first_ = {key, place.writer};
       if (!writers_.empty()) {
         writers_.clear();
@@ -29,9 +30,10 @@ void TieWatch::observe(std::span<const RecordView> records, std::span<const Plac
                std::exchange(warnings_, nullptr)->is_first(user_)) {
       WEIR_WARN(
           "{} receives simultaneous records for one key from several partitions, in the order of "
-          "those partitions; if its function is commutative, declare that with pre_aggregate(), "
-          "and "
-          "otherwise call repartition({{.partitions = 1}}) before the operator that emits them "
+          "those partitions; after a rolling upgrade from 0.6, stop all instances and start them "
+          "again; "
+          "otherwise use keys that differ in their first 40 bytes, or call "
+          "repartition({{.partitions = 1}}) before the operator that emits them "
           "event_time={}",
           operator_text(plan_->nodes[user_]), event_time_text(place.stamp.time));
     }

@@ -7,13 +7,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string>
 #include <unordered_map>
 #include <utility>
 
 namespace weir::internal {
 
-// Records with one stamp are ordered by the tasks that wrote them, so their order depends on the
-// number of partitions. This warns, once for an operator, if several tasks send it such records for
+// Records with one stamp and origin are ordered by the tasks that wrote them, so their order depends
+// on the number of partitions. This warns, once for an operator, if several tasks send it such records for
 // one key.
 //
 // Ownership: borrows the plan and the warnings. Threading: confined to the task.
@@ -34,7 +35,8 @@ class TieWatch {
   NodeId user_;
   TaskWarnings* warnings_;  // null once it has been reported
   Stamp stamp_;
-  // The writers of that stamp by the hash of the key. Most stamps have only a first record.
+  std::string origin_;
+  // The writers of that stamp and origin by the hash of the key. Most stamps have only a first record.
   std::pair<std::size_t, std::uint32_t> first_;
   std::unordered_map<std::size_t, std::uint32_t> writers_;
 };

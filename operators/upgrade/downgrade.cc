@@ -99,6 +99,7 @@ Status downgrade_in_log(Backend& log, PlanRegistry& registry, RecordedPlan plan)
   }
   plan.is_ordered = false;
   plan.allows_pauses = false;
+  plan.allows_origins = false;
   return registry.put_plan(plan);
 }
 

@@ -135,6 +135,7 @@ Status SuppressNodeBase::release_first(const Flow& cause) {
   if (options_.until_window_closes && update.new_value.is_null()) {
     return {};
   }
+  buffer_->release().begin_row(taken.key);
   Flow flow{.record = update.context, .key_bytes = ByteView(taken.key), .has_key_bytes = true};
   flow.record.stream_time = cause.record.stream_time;
   site_.guard(flow, [&] {

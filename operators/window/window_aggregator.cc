@@ -360,6 +360,8 @@ void WindowAggregator::emit_closed(ByteView first_row, const Flow& flow) {
     }
     row.value = found.value();
     row.timestamp = found.timestamp();
+    release_.begin_row(
+        row.key, shape_.kind == WindowKind::kSession ? static_cast<std::uint64_t>(row.start) : 0);
     emit_final(row, closing);
   }
   check(found.status());

@@ -298,7 +298,7 @@ TEST(RecordedPlan, HasTheDocumentedFieldNumbers) {
 
 TEST(RecordedPlan, RefusesDamageAndNewerFormats) {
   EXPECT_EQ(decode_recorded_plan("\xff\xff\xff").error().code(), Errc::kCorrupt);
-  EXPECT_EQ(decode_recorded_plan(std::string_view("\x08\x05", 2)).error().code(),
+  EXPECT_EQ(decode_recorded_plan(std::string_view("\x08\x06", 2)).error().code(),
             Errc::kUnsupported);
   EXPECT_EQ(decode_recorded_plan("").error().code(), Errc::kCorrupt);
 }

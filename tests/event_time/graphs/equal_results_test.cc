@@ -34,9 +34,10 @@ TEST(Graphs, GiveTheSerialResultsInAReplay) {
 
 // Two records are the size of a sliding window apart. Timers fire at the end of the input, long
 // after the sessions that are joined with them. A millisecond is split between two writes.
+// Sessions with different starts end together. max_keys restarts among simultaneous keys.
 TEST(Graphs, GiveTheSerialResultsInRareCases) {
   Checker checker(compare_with_reference);
-  for (const std::uint64_t seed : {1079U, 1272U, 1588U}) {
+  for (const std::uint64_t seed : {1079U, 1272U, 1588U, 869U, 1141U}) {
     checker.expect_to_pass(generate_graph(seed), draw_run(seed, Mode::kService));
   }
 }

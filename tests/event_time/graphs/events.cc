@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <set>
+#include <tuple>
 
 namespace weir::test::graphs {
 
@@ -14,7 +15,9 @@ Event Step::released(const std::string& key, const Row& row, Millis due) const {
   return {.key = key,
           .value = row,
           .moment = moment_at(due),
-          .path = extend_path(static_cast<std::uint64_t>(node.salt), key)};
+          .path = extend_path(static_cast<std::uint64_t>(node.salt), "released"),
+          .lineage = {key},
+          .due = due};
 }
 
 std::uint64_t extend_path(std::uint64_t path, const std::string& step) {
@@ -23,6 +26,22 @@ std::uint64_t extend_path(std::uint64_t path, const std::string& step) {
 
 void sort_by_moment(Events& events) {
   std::ranges::stable_sort(events, {}, &Event::moment);
+  std::map<std::pair<Moment, std::uint64_t>, std::vector<std::size_t>> places;
+  for (std::size_t i = 0; i < events.size(); ++i) {
+    places[{events[i].moment, events[i].path}].push_back(i);
+  }
+  for (const auto& [group, indexes] : places) {
+    Events sorted;
+    for (const std::size_t i : indexes) {
+      sorted.push_back(events[i]);
+    }
+    // The end of the input releases one time after the other.
+    std::ranges::stable_sort(sorted, {},
+                             [](const Event& event) { return std::tie(event.due, event.lineage); });
+    for (std::size_t i = 0; i < indexes.size(); ++i) {
+      events[indexes[i]] = std::move(sorted[i]);
+    }
+  }
 }
 
 std::map<std::string, Events> by_key(const Events& events) {

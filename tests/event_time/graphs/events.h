@@ -31,9 +31,12 @@ struct Event {
   Millis time = 0;
   int micros = 0;  // the rest of its exact time
   Moment moment = {};
-  // Stands for the branches and keys that it has passed. Events of one moment have a defined order
-  // only if their paths are equal.
+  // Stands for the branches that it has passed. Events of one moment have a defined order only if
+  // their paths are equal. It is that of their lineages: the key that was released, if any, and the
+  // place among the results of each function.
   std::uint64_t path = 0;
+  std::vector<std::string> lineage = {};
+  Millis due = 0;          // of that release
   bool is_second = false;  // it comes from a node's second input
 
   friend bool operator==(const Event&, const Event&) = default;

@@ -134,11 +134,6 @@ Certainty certainty_after(const Node& node, const Output& input) {
                                   : input.certainty;
 }
 
-// The records of different keys may take different partitions from here on.
-bool separates_keys(const Node& node) {
-  return node.op >= Op::kRepartition && node.op != Op::kProcessValues && node.op != Op::kGlobalJoin;
-}
-
 }  // namespace
 
 Output interpret_next(const Graph& graph, const Timing& timing, const Outputs& earlier) {
@@ -149,7 +144,8 @@ Output interpret_next(const Graph& graph, const Timing& timing, const Outputs& e
   sort_by_moment(output.events);
   for (Event& event : output.events) {
     event.is_second = false;
-    event.path = separates_keys(node) ? extend_path(event.path, event.key) : event.path;
+    // Sessions run concurrently.
+    event.path = node.op == Op::kLanes ? extend_path(event.path, event.key) : event.path;
   }
   for (std::size_t side = 0; side < node.inputs.size(); ++side) {
     const Output& input = earlier[input_at(graph, node, side)];

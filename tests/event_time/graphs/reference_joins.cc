@@ -130,6 +130,8 @@ Output join_as_of(const Step& step) {
         Event result = step.released(key, *row, left.time + step.node.grace + 1);
         result.time = left.time;
         result.micros = left.micros;
+        result.lineage = {std::to_string(1000 + left.micros), key};
+        result.lineage.insert(result.lineage.end(), left.lineage.begin(), left.lineage.end());
         result.path = extend_path(left.path, std::to_string(result.path));
         output.events.push_back(std::move(result));
       }

@@ -100,6 +100,8 @@ class KeyedFunction {
     if (cause != nullptr) {
       result.moment = cause->moment;
       result.path = cause->path;
+      result.lineage = cause->lineage;
+      result.due = cause->due;
     }
     results_.push_back(std::move(result));
   }
@@ -118,8 +120,10 @@ Output transform_records(const Step& step) {
   const bool sets_key = step.node.op >= Op::kMap && step.node.op <= Op::kSelectKey;
   Output output;
   for (const Event& event : step.events) {
+    char place = 0;
     for (const Row& row : rows_after(step.node, *event.value)) {
       Event& result = output.events.emplace_back(event);
+      result.lineage.emplace_back(1, place++);
       result.key = sets_key ? key_by(step.node.by, event.key, row) : event.key;
       result.value = row;
     }
@@ -176,6 +180,7 @@ Output order_by_time(const Step& step) {
       const Millis rounded_up = event.time + (event.micros > 0 ? 1 : 0);
       Event result = step.released(key, row_of(state), rounded_up + step.node.grace);
       result.moment = std::max(result.moment, event.moment);
+      result.lineage = {std::to_string(1000 + (event.micros > 0 ? event.micros : 1000)), key};
       result.time = event.time;
       result.micros = event.micros;
       output.events.push_back(std::move(result));

@@ -46,13 +46,16 @@ Event closed_window(const Step& step, const std::string& key, Bounds bounds, con
   const Millis gap = node.window == Window::kSession ? node.size : 0;
   Event result = step.released(key, Row(), bounds.second + gap + node.grace + 1);
   result.time = node.emission == Emission::kAtWindowEnd ? bounds.second : latest_time(events);
+  if (node.window == Window::kSession && node.emission != Emission::kSuppressed) {
+    result.lineage = {fmt::format("{:020}", bounds.first), key};
+  }
   return result;
 }
 
 void add_ranks(Event result, const std::vector<Row>& rows, Millis start, Events& results) {
   for (Number rank = 1; rank <= std::ssize(rows); ++rank) {
     result.value = tagged(rows[static_cast<std::size_t>(rank - 1)], start + rank);
-    results.push_back(result);
+    results.emplace_back(result).lineage.push_back(std::to_string(rank));
   }
 }
 

@@ -366,6 +366,41 @@ TEST_P(ReportedCases, ARecordUpdatesARegroupedTableBeforeItLooksItUp) {
   EXPECT_THAT(results_of(two_visits(program)), UnorderedElementsAre("a 1"));
 }
 
+// The users' names are the digits, which arrive in another order.
+std::vector<Row> digits_of_one_hour() {
+  std::vector<Row> rows;
+  for (const Number digit : {7, 2, 9, 4, 1, 8, 3, 6, 5}) {
+    rows.push_back({std::to_string(digit), shop_name(digit), digit, kEight + minutes(rows.size())});
+  }
+  return rows;
+}
+
+TEST_P(ReportedCases, WindowsThatCloseTogetherAreRegroupedInTheOrderOfTheirKeys) {
+  const auto program = [](StreamBuilder& builder) {
+    write_digits(builder.from(kRows, &Row::at)
+                     .group_by(&Row::user)
+                     .windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
+                     .emit(Emit::kOnClose)
+                     .reduce("last", [](const Row& /*earlier*/, const Row& row) { return row; })
+                     .to_stream()
+                     .map([](const Row& row) { return std::pair(Text("all"), row); }));
+  };
+  EXPECT_THAT(results_of({program, {{kRows.name, digits_of_one_hour()}}, &Row::shop, true}),
+              UnorderedElementsAre("all 123456789"));
+  EXPECT_THAT(logged(), Not(HasSubstr("simultaneous")));
+}
+
+TEST_P(ReportedCases, TheResultsOfOneRecordKeepTheirOrderAcrossPartitions) {
+  const auto program = [](StreamBuilder& builder) {
+    write_digits(builder.from(kRows, &Row::at)
+                     .flat_map_values([](const Row& /*row*/) { return digits_of_one_hour(); })
+                     .select_key(&Row::user)
+                     .distinct("seen", hours(1))
+                     .map([](const Row& row) { return std::pair(Text("all"), row); }));
+  };
+  EXPECT_THAT(results_of(two_visits(program)), UnorderedElementsAre("all 729418365"));
+}
+
 std::string name_of(const ::testing::TestParamInfo<Way>& way) {
   return Texts{"FileWithOneThread", "FileWithFourThreads", "OnePartition", "FourPartitions"}.at(
       way.index);

@@ -336,14 +336,18 @@ std::size_t tie_warnings(const std::vector<EventInput>& inputs) {
   return world.times_logged("simultaneous records");
 }
 
-TEST(SimultaneousResults, AreReportedOnlyIfSeveralPartitionsSendThemToOneKey) {
+TEST(SimultaneousResults, AreReportedOnlyIfTheirKeysAreTooAlikeToOrder) {
   std::vector<EventInput> together;
   std::vector<EventInput> apart;
+  std::vector<EventInput> alike;
+  const Text stem(70, 'n');
   for (Timestamp i = 0; i < 8; ++i) {
     together.push_back(at("k", fmt::format("n{}", i), i));
-    apart.push_back(at("k", fmt::format("n{}", i), i * kHour));
+    apart.push_back(at("k", fmt::format("{}{}", stem, i), i * kHour));
+    alike.push_back(at("k", fmt::format("{}{}", stem, i), i));
   }
-  EXPECT_EQ(tie_warnings(together), 1U);
+  EXPECT_EQ(tie_warnings(alike), 1U);
+  EXPECT_EQ(tie_warnings(together), 0U);
   EXPECT_EQ(tie_warnings(apart), 0U);
 }
 

@@ -32,6 +32,21 @@ Topology concatenation() {
   return std::move(builder).build();
 }
 
+// Several tasks can write the results of one record to its second topic.
+Topology two_stages() {
+  StreamBuilder builder;
+  builder.from(Topic<Text, Text>{"in"})
+      .flat_map_values(
+          [](const Text& value) { return std::vector<Text>{value + "2", value + "1"}; })
+      .select_key([](const Text& value) { return value; })
+      .repartition("values")
+      .group_by([](const Text& /*value*/) { return Text("all"); })
+      .reduce(KvStore<Text, Text>{"joined"}, [](const Text& a, const Text& b) { return a + b; })
+      .to_stream()
+      .to(Topic<Text, Text>{"out"});
+  return std::move(builder).build();
+}
+
 class OrderingUpgrade : public ::testing::Test {
  protected:
   OrderingUpgrade() {
@@ -44,7 +59,7 @@ class OrderingUpgrade : public ::testing::Test {
     options_.state_dir = "/" + name;
     options_.application_server = name + ":80";
     options_.repartition_order = order;
-    apps_[name] = world_.make_app(concatenation(), options_);
+    apps_[name] = world_.make_app(topology_, options_);
     ASSERT_TRUE(succeeds(apps_[name]->start()));
   }
   void stop(const Text& name) {
@@ -100,6 +115,7 @@ class OrderingUpgrade : public ::testing::Test {
   }
 
   testing::CapturedLog log_;
+  Topology topology_ = concatenation();
   EmbeddedLogWorld world_;
   AppOptions options_ = world_.options("a");
   std::map<Text, std::unique_ptr<App>> apps_;
@@ -155,6 +171,26 @@ TEST_F(OrderingUpgrade, AMemberInArrivalOrderStallsNobodyAndKeepsTheFormat) {
   EXPECT_EQ(sorted(result()), "abcdefgh");
   EXPECT_EQ(format("x"), 2);
   EXPECT_EQ(format("y"), 2);
+}
+
+TEST_F(OrderingUpgrade, OriginsBeginWhenAnInstanceStartsAloneAndEndWithADowngrade) {
+  topology_ = two_stages();
+  start("old", "arrival");
+  step(10);
+  start("new", "event_time");
+  step(10);
+  EXPECT_EQ(format("new"), 1);
+  stop("old");
+  stop("new");
+
+  start("new", "event_time");
+  produce("abcd");
+  step(30);
+  EXPECT_EQ(result(), "a2a1b2b1c2c1d2d1");
+  EXPECT_EQ(format("new"), 5);
+  stop("new");
+  EXPECT_TRUE(downgrade("new").value());
+  EXPECT_EQ(format("new"), 1);
 }
 
 TEST_F(OrderingUpgrade, APlanWithoutOrderedTopicsKeepsFormat1) {

@@ -240,9 +240,8 @@ class SessionEngine {
   /// Returns the session of each record of a block. The results borrow from the block.
   using Extractor = std::function<std::vector<NullableBytes>(const RecordBlock&)>;
 
-  /// Returns the tenant of a session, for `session.tenant.rate.max`. It must always return the same
-  /// tenant for a session, and be quick, because no handler starts while it runs. An exception stops
-  /// the program.
+  /// Returns the tenant of a session, for `session.tenant.rate.max`. It must be quick, because no
+  /// handler starts while it runs. An exception stops the program.
   using TenantOf = std::function<std::string(ByteView session)>;
 
   /// Looks up an offset of a partition, such as its start or its end.
