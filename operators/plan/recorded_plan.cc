@@ -168,6 +168,16 @@ std::map<std::string, InputUse> read_inputs(const File& file) {
   return inputs;
 }
 
+void write_plan_format(const RecordedPlan& plan, File& file) {
+  const std::uint32_t format = plan.is_ordered ? kOrderedFormat : kFormat;
+  file.set_format(plan.allows_pauses ? kPausingFormat : format);
+  if (plan.reads_families || plan.allows_origins) {
+    file.set_base_format(file.format());
+    file.set_format(plan.allows_origins ? kOriginsFormat : kFamiliesFormat);
+    file.set_reads_families(plan.reads_families && plan.allows_origins);
+  }
+}
+
 }  // namespace
 
 const RecordedPlan::SourceTopic* RecordedPlan::find_source(const std::string& name) const {
@@ -195,13 +205,7 @@ std::string layout_or_serde(const std::string& layout, const std::string& serde)
 
 std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
-  const std::uint32_t format = plan.is_ordered ? kOrderedFormat : kFormat;
-  file.set_format(plan.allows_pauses ? kPausingFormat : format);
-  if (plan.reads_families || plan.allows_origins) {
-    file.set_base_format(file.format());
-    file.set_format(plan.allows_origins ? kOriginsFormat : kFamiliesFormat);
-    file.set_reads_families(plan.reads_families && plan.allows_origins);
-  }
+  write_plan_format(plan, file);
   file.set_application_id(plan.application_id);
   for (const RecordedPlan::SubTopology& sub_topology : plan.sub_topologies) {
     write_sub_topology(sub_topology, *file.add_sub_topologies());

@@ -20,7 +20,8 @@ class Topics(ImportCase):
         self.add_table("visits", "n int")
         self.add_table("clicks", "n int")
         self.sql("INSERT INTO visits VALUES (1), (1); INSERT INTO clicks VALUES (1), (1)")
-        for topic, *config in (("imported",), ("public.t", "retention.ms=20000", "message.timestamp.type=LogAppendTime"),
+        for topic, *config in (("imported",),
+                               ("public.t", "retention.ms=20000", "message.timestamp.type=LogAppendTime"),
                                ("public.visits", "retention.bytes=1"), ("public.clicks", "cleanup.policy=compact")):
             self.weir("topic", "create", f"shop.{topic}", *(f"--config={setting}" for setting in config))
         self.assertEqual(self.assert_imports().count("corrected settings"), 4)
@@ -109,7 +110,8 @@ class Releases(ImportCase):
         with subprocess.Popen(self.psql(), stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as session:
             print("BEGIN; INSERT INTO orders VALUES (101);", file=session.stdin, flush=True)
             support.wait_until(lambda: self.sql(
-                "SELECT count(*) FROM pg_locks WHERE relation = 'orders'::regclass AND mode = 'RowExclusiveLock'") == "1")
+                "SELECT count(*) FROM pg_locks WHERE relation = 'orders'::regclass "
+                "AND mode = 'RowExclusiveLock'") == "1")
             self.sql("ALTER PUBLICATION weir ADD TABLE orders; ALTER TABLE t ADD m int; UPDATE t SET n = 0")
             session.communicate("COMMIT;")
         self.wait_while_running(process, lambda: b"shop.public.orders" in self.weir("topic", "list"))

@@ -154,6 +154,7 @@ struct ErasureWorld : EmbeddedLogWorld {
     backend = embedded.get();
     WEIR_TRY_ASSIGN(const auto kept, internal::find_kept_rows(*backend, plan));
     std::vector<Text> reasons;
+    reasons.reserve(erased.remnants.size() + kept.size());
     for (const log::ErasureRemnant& remnant : erased.remnants) {
       reasons.push_back(remnant.what);
     }

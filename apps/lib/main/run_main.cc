@@ -9,10 +9,10 @@
 #include "apps/lib/main/read_command.h"
 #include "apps/lib/main/replay_command.h"
 
-#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/main.h>
 #include <weir/operators/internal/service_plan.h>
 #include <weir/operators/internal/user_topics.h>
+#include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/logger.h>
 
 #include <CLI/CLI.hpp>

@@ -64,6 +64,14 @@ void find_blocked_threads(const ApplicationStatus& status, Timestamp now,
   }
 }
 
+const char* stuck_session_step(const UnfinishedRecord& record) {
+  return record.failures == 0 && record.state == "running"
+             ? "Take a stack trace of the process, and give the handler's calls a timeout. The "
+               "committed offset cannot pass this record until the handler returns."
+             : "Correct the cause of the error. The committed offset cannot pass this record until "
+               "it succeeds or is dead-lettered.";
+}
+
 void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& group, Timestamp now,
                          std::vector<Finding>& findings) {
   std::vector<UnfinishedRecord> stuck;
@@ -87,18 +95,13 @@ void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& gr
     const std::string count = std::ssize(stuck) == 1 ? "A session of group " + group.name + " is"
                                                      : fmt::format("{} sessions of group {} are",
                                                                    stuck.size(), group.name);
-    findings.push_back(
-        {Severity::kWarning,
-         "stuckSession",
-         fmt::format("{} stuck. {}", count, oldest.text()),
-         oldest.failures == 0 && oldest.state == "running"
-             ? "Take a stack trace of the process, and give the handler's calls a timeout. The "
-               "committed offset cannot pass this record until the handler returns."
-             : "Correct the cause of the error. The committed offset cannot pass this record until "
-               "it succeeds or is dead-lettered.",
-         {"sessions", status.id, oldest.partition.partition.value()},
-         "",
-         now - oldest.age_ms});
+    findings.push_back({Severity::kWarning,
+                        "stuckSession",
+                        fmt::format("{} stuck. {}", count, oldest.text()),
+                        stuck_session_step(oldest),
+                        {"sessions", status.id, oldest.partition.partition.value()},
+                        "",
+                        now - oldest.age_ms});
     if (is_own_group(status, group.name)) {
       findings.back().holds_up = {"application " + status.id, "group " + group.name};
     }
@@ -192,7 +195,7 @@ Finding held_window_finding(const ApplicationStatus& status, const AppSnapshot& 
   const std::string& application = status.id;
   const bool is_idle = why.reason == "no_input" && is_input_idle(status, task, time);
   const std::int64_t waited_ms = why.reason == "upstream" ? task.waiting_ms : task.idle_ms;
-  return {
+  Finding found{
       is_idle ? Severity::kNotice : Severity::kWarning,
       "windowHeld",
       fmt::format("A window of {} in task {} of {} is held open{}.", operator_words(app, time.name),
@@ -202,6 +205,10 @@ Finding held_window_finding(const ApplicationStatus& status, const AppSnapshot& 
       {"time", application},
       "",
       why.reason == "filtered" || waited_ms < 0 ? std::nullopt : std::optional(now - waited_ms)};
+  if (why.reason == "upstream") {
+    found.depends_on = {"application " + status.id};
+  }
+  return found;
 }
 
 void find_held_windows(const ApplicationStatus& status, Timestamp now,
@@ -217,9 +224,6 @@ void find_held_windows(const ApplicationStatus& status, Timestamp now,
           continue;
         }
         Finding found = held_window_finding(status, *app, task, time, why, now);
-        if (why.reason == "upstream") {
-          found.depends_on = {"application " + status.id};
-        }
         ++held[found.severity];
         if (!oldest.has_value() ||
             std::pair(found.severity, time.closes_at) < std::pair(oldest->severity, oldest_close)) {

@@ -83,21 +83,27 @@ bool refuses_this_reader(const ApplicationSources& sources, const std::string& a
   return !answer.ok() && answer.error().code() == Errc::kUnauthorized;
 }
 
+// Where the member should have answered; empty if that is not known.
+std::string silent_address(const ApplicationSources& sources, const LocalRun& local, bool has_run,
+                           const ApplicationInstance& member,
+                           const std::optional<ApplicationWatch::Answer>& answer) {
+  // A process in another network namespace shares the folder, but its address refuses connections.
+  if (member.id == local.instance && !local.address.empty() &&
+      (local.is_locked == false || sources.watch->has_timed_out(local.address))) {
+    return local.address;
+  }
+  if (answer && (has_run || system_clock().now() - answer->at >= kSilentMemberAfterMs)) {
+    return answer->address;
+  }
+  return has_run && has_given_address(sources, member) ? member.recorded_address : "";
+}
+
 void find_silence(const ApplicationSources& sources, const LocalRun& local, bool has_run,
                   ApplicationInstance& member) {
   const std::optional<ApplicationWatch::Answer> answer =
       sources.watch->last_answer(member.member_ids);
   const bool is_here = member.id == local.instance;
-  std::string address;
-  // A process in another network namespace shares the folder, but its address refuses connections.
-  if (is_here && !local.address.empty() &&
-      (local.is_locked == false || sources.watch->has_timed_out(local.address))) {
-    address = local.address;
-  } else if (answer && (has_run || system_clock().now() - answer->at >= kSilentMemberAfterMs)) {
-    address = answer->address;
-  } else if (has_run && has_given_address(sources, member)) {
-    address = member.recorded_address;
-  }
+  const std::string address = silent_address(sources, local, has_run, member, answer);
   const bool has_ended = is_here && local.is_locked == false && (has_run || !address.empty());
   if (!has_ended && refuses_this_reader(sources, address)) {
     return;
