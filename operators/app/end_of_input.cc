@@ -10,13 +10,13 @@ namespace weir::internal {
 class EndOfInput::Watch final : public DrainWatch {
  public:
   Watch(EndOfInput& rounds, const Plan& plan, std::size_t threads, Callbacks callbacks,
-        std::unique_ptr<DrainWatch> first, bool announces)
+        std::unique_ptr<DrainWatch> first, bool closes_all)
       : rounds_(rounds),
         last_stage_(last_time_stage(plan)),
         threads_(threads),
         callbacks_(std::move(callbacks)),
-        draining_(std::move(first)),
-        announces_(announces) {}
+        closes_all_(closes_all),
+        draining_(std::move(first)) {}
   ~Watch() override {
     if (!is_done_) {
       rounds_.release();
@@ -48,7 +48,8 @@ class EndOfInput::Watch final : public DrainWatch {
     if (next_stage_ <= last_stage_) {
       WEIR_TRY(callbacks_.prepare());
       draining_.reset();
-      rounds_.begin_round(std::exchange(announces_, false) ? kAnnouncement : next_stage_++);
+      rounds_.begin_round(announces_ ? kAnnouncement : next_stage_++);
+      announces_ = closes_all_ && !announces_;
       return false;
     }
     is_done_ = true;
@@ -61,9 +62,10 @@ class EndOfInput::Watch final : public DrainWatch {
   std::uint32_t last_stage_;
   std::size_t threads_;
   Callbacks callbacks_;
+  bool closes_all_;
   Mutex mutex_;
   std::unique_ptr<DrainWatch> draining_ WEIR_GUARDED_BY(mutex_);  // null during a round
-  bool announces_ WEIR_GUARDED_BY(mutex_);
+  bool announces_ WEIR_GUARDED_BY(mutex_) = true;
   std::uint32_t next_stage_ WEIR_GUARDED_BY(mutex_) = 0;
   bool is_done_ WEIR_GUARDED_BY(mutex_) = false;
 };
@@ -78,7 +80,7 @@ Result<std::unique_ptr<DrainWatch>> EndOfInput::watch(const Plan& plan, std::siz
   }
   until_ = until;
   return std::unique_ptr<DrainWatch>(std::make_unique<Watch>(
-      *this, plan, threads, std::move(callbacks), std::move(first), until != kNoTimestamp));
+      *this, plan, threads, std::move(callbacks), std::move(first), until == kNoTimestamp));
 }
 
 Timestamp EndOfInput::until() const {

@@ -20,7 +20,8 @@ namespace weir::internal {
 // Task::close_windows() and commits. Threading: thread-safe.
 class EndOfInput {
  public:
-  // The stage of the round that precedes the others if time only advances (Task::announce_time).
+  // The stage of a round that precedes the others if time only advances (Task::announce_time), and
+  // otherwise each of them (Task::announce_closing).
   static constexpr std::uint32_t kAnnouncement = UINT32_MAX;
 
   struct Round {

@@ -320,10 +320,15 @@ Status Worker::close_windows() {
     WEIR_TRY(commit());
   }
   for (Task* task : tasks_.tasks()) {
+    const bool announces = round->stage == EndOfInput::kAnnouncement;
     if (round->until == kNoTimestamp) {
-      WEIR_TRY(
-          task->close_windows(round->stage, core_.order().closing_time(task->id().sub_topology)));
-    } else if (round->stage == EndOfInput::kAnnouncement) {
+      const Timestamp time = core_.order().closing_time(task->id().sub_topology);
+      if (announces) {
+        task->announce_closing(time);
+      } else {
+        WEIR_TRY(task->close_windows(round->stage, time));
+      }
+    } else if (announces) {
       task->announce_time(round->until);
     } else {
       WEIR_TRY(task->advance_stage(round->stage, round->until));

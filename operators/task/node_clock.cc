@@ -8,7 +8,7 @@ namespace weir::internal {
 
 NodeClock::NodeClock(const PlanNode& node, const NodeRelease& plan, const Stamper& stamper,
                      OperatorTimes& times)
-    : node_(&node), plan_(plan), stamper_(&stamper) {
+    : node_(&node), plan_(plan), stamper_(&stamper), closing_(&times.closing_span()) {
   if (plan.is_tentative) {
     is_detached_ =
         &times.declare((node.stores.empty() ? node.name : node.stores.front()) + ":own#");

@@ -41,12 +41,13 @@ class NodeClock {
   bool is_detached() const { return is_detached_ != nullptr && *is_detached_ > 0; }
 
  private:
-  Timestamp now() const { return stamper_->current().stamp.time; }
+  Timestamp now() const { return closing_->event_time(stamper_->current().stamp.time); }
   void check_distance(Timestamp timestamp);
 
   const PlanNode* node_ = nullptr;
   NodeRelease plan_;
   const Stamper* stamper_ = nullptr;
+  const ClosingSpan* closing_ = nullptr;
   Timestamp* is_detached_ = nullptr;  // committed with the task; null unless it is tentative
 };
 

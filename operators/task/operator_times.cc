@@ -14,6 +14,8 @@ namespace {
 
 constexpr std::string_view kPausedPrefix = "weir:paused:";
 constexpr const char* kFinishedMark = "weir:finished#";
+constexpr const char* kSpanEnd = "weir:end#";
+constexpr const char* kSpanUntil = "weir:closed#";
 
 OperatorTimes::Values::const_iterator find_paused(const OperatorTimes::Values& values) {
   const auto found = values.lower_bound(std::string(kPausedPrefix));
@@ -54,6 +56,10 @@ void OperatorTimes::restore(const Values& stored) {
   if (has_finished(stored)) {
     set_finished(true);
   }
+  if (stored.contains(kSpanEnd) && stored.contains(kSpanUntil) &&
+      stored.at(kSpanUntil) > closing_span_.until) {
+    set_closing_span({stored.at(kSpanEnd), stored.at(kSpanUntil)});
+  }
   committed();
 }
 
@@ -67,6 +73,20 @@ void OperatorTimes::set_finished(bool is_finished) {
   }
   if (!is_finished || !check_size(kInputProgressBytesMax).ok()) {
     values_.erase(kFinishedMark);
+  }
+}
+
+void OperatorTimes::extend_closing_span(Timestamp stamp_time) {
+  set_closing_span({closing_span_.event_time(stamp_time - 1), stamp_time});
+}
+
+void OperatorTimes::set_closing_span(ClosingSpan span) {
+  closing_span_ = span;
+  values_[kSpanEnd] = span.end;
+  values_[kSpanUntil] = span.until;
+  if (!check_size(kInputProgressBytesMax + kProgressOriginsBytesMax).ok()) {
+    values_.erase(kSpanEnd);
+    values_.erase(kSpanUntil);
   }
 }
 

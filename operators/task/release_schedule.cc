@@ -13,8 +13,9 @@ void ReleaseSchedule::add(std::size_t step, Node& node, const NodeClock& clock) 
 }
 
 Timestamp ReleaseSchedule::next_release(const Entry& entry) const {
-  const Timestamp due =
+  Timestamp due =
       entry.follows() ? add_or_max(entry.node->next_release_time(), entry.lag_ms()) : INT64_MAX;
+  due = closing_.contains(due) ? add_or_max(closing_.until, 1) : due;
   return entry.clock->plan().role == ReleaseRole::kFollowsTask && due > own_time_ ? INT64_MAX : due;
 }
 
@@ -38,7 +39,7 @@ void ReleaseSchedule::advance_all(Timestamp time, std::size_t first) {
     const bool advances =
         time >= 0 &&
         (entry.clock->plan().is_tentative ? next_release(entry) <= time : entry.follows());
-    advance_(entry.step, advances ? time - entry.lag_ms() : kNoTimestamp);
+    advance_(entry.step, advances ? closing_.event_time(time) - entry.lag_ms() : kNoTimestamp);
     if (pauses_.any() && time >= 0) {
       pauses_.activity().next_entry = static_cast<std::uint32_t>(i + 1);
     }
@@ -78,7 +79,7 @@ void ReleaseSchedule::close(std::size_t step, Timestamp until, Timestamp stamp_t
   for (Timestamp due = entry->node->next_release_time();
        due <= until && due != INT64_MAX && !context_.failed() && !pauses_.any();
        due = std::max(entry->node->next_release_time(), due + 1)) {
-    const std::int64_t ahead = add_or_max(due, entry->lag_ms()) - stamp_time;
+    const std::int64_t ahead = add_or_max(due, entry->lag_ms()) - closing_.event_time(stamp_time);
     order_.advance_to(
         {stamp_time, static_cast<std::uint64_t>(std::clamp<std::int64_t>(ahead, 0, tie_max))});
     advance_(step, due);

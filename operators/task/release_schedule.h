@@ -26,8 +26,12 @@ class ReleaseSchedule {
 
   // Borrows the references.
   ReleaseSchedule(TaskOrder& order, const TaskContext& context, ReleasePauses& pauses,
-                  Advance advance)
-      : order_(order), context_(context), pauses_(pauses), advance_(std::move(advance)) {}
+                  const ClosingSpan& closing, Advance advance)
+      : order_(order),
+        context_(context),
+        pauses_(pauses),
+        closing_(closing),
+        advance_(std::move(advance)) {}
 
   // Call for the task's steps, parents first. Borrows the node and its clock.
   void add(std::size_t step, Node& node, const NodeClock& clock);
@@ -63,6 +67,7 @@ class ReleaseSchedule {
   TaskOrder& order_;
   const TaskContext& context_;
   ReleasePauses& pauses_;
+  const ClosingSpan& closing_;
   Advance advance_;
   std::vector<Entry> entries_;
   Timestamp own_time_ = kNoTimestamp;  // of the task's own records

@@ -109,7 +109,7 @@ void Task::make_order() {
   release_pauses_.set_stamper(order_->stamper());
   if (part.releases) {
     release_schedule_ = std::make_unique<ReleaseSchedule>(
-        *order_, context_, release_pauses_,
+        *order_, context_, release_pauses_, times_.closing_span(),
         [this](std::size_t step, Timestamp time) { advance(steps_[step], time); });
   }
 }

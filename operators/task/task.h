@@ -162,6 +162,8 @@ class Task final : private ProcessorHost {
   // Runs the wall-clock punctuators that are due; stream-time ones run as records are processed.
   // Advances the event time of an idle task.
   Status punctuate_wall_clock();
+  // Call in all tasks before close_windows() with this time in any of them (ClosingSpan).
+  void announce_closing(Timestamp stamp_time);
   // The input has ended: the operators of this stage (see NodeTiming) release what they withhold.
   // Results for ordered topics get stamps of `stamp_time`. Requires: !continues_release().
   Status close_windows(std::uint32_t stage, Timestamp stamp_time = kNoTimestamp);

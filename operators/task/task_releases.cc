@@ -111,6 +111,15 @@ bool Task::continue_with(Idling& idling) {
   return idling.step == steps_.size();
 }
 
+void Task::announce_closing(Timestamp stamp_time) {
+  if (order_ != nullptr && stamp_time > 0) {
+    times_.extend_closing_span(stamp_time);
+  }
+  if (release_schedule_ != nullptr) {
+    run_users_code([&] { release_schedule_->publish(); });
+  }
+}
+
 Status Task::close_windows(std::uint32_t stage, Timestamp stamp_time) {
   return begin_closing({stage, stamp_time});
 }

@@ -5,10 +5,6 @@
 // The operators of the reference. Each assumes that its input is certain.
 namespace weir::test::graphs {
 
-// Each stage that closes at the end of the input advances time a little. A row may or may not expire
-// if it is due within this margin, and so may the timer of a processor before a last result.
-inline constexpr Millis kClosingMargin = 16;
-
 // reference_streams.cc
 Output transform_records(const Step& step);
 Output drop_duplicates(const Step& step);

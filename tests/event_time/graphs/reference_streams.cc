@@ -82,7 +82,7 @@ class KeyedFunction {
   bool may_fire_before(const Event& event) const {
     return step_.node.op == Op::kProcess && event.moment == kEndOfInput && !timers_.empty() &&
            *timers_.begin() <= event.time &&
-           *timers_.begin() + step_.timing.lag <= step_.timing.end + kClosingMargin;
+           *timers_.begin() + step_.timing.lag <= step_.timing.end;
   }
 
   // A timer precedes the records that are released in its millisecond, except at the end.

@@ -41,9 +41,8 @@ class TableRow {
     }
     const Millis due = row_.time + ttl + step_.timing.expiry_lag.value_or(0);
     const Millis end = step_.timing.end;
-    const bool is_near_end = moment == kEndOfInput && due > end && due <= end + kClosingMargin;
     const bool was_overdue = due <= end && Moment{due} < row_.moment;
-    if (!step_.timing.expiry_lag.has_value() || is_near_end || was_overdue) {
+    if (!step_.timing.expiry_lag.has_value() || was_overdue) {
       output_.certainty = Certainty::kNothing;
     }
     if (due <= end && Moment{due} <= moment) {

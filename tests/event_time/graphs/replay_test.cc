@@ -1,7 +1,6 @@
 #include "apps/lib/main/replay_comparison.h"
 #include "tests/event_time/graphs/checks.h"
 #include "tests/event_time/graphs/generator.h"
-#include "tests/event_time/graphs/reference_steps.h"
 #include "tests/event_time/graphs/service.h"
 
 #include <weir/operators/internal/user_topics.h>
@@ -50,19 +49,14 @@ Events within(Events events, Range range) {
 }
 
 // Whether the node's rows at the end of the range follow from the input before it alone: nothing is
-// withheld on the way, and no row is about to expire.
-std::vector<bool> have_rows_as_of(const Graph& graph, const Outputs& outputs, Millis to) {
+// withheld on the way.
+std::vector<bool> have_rows_as_of(const Graph& graph) {
   const std::vector<Timing> timings = timings_of(graph);
   std::vector<bool> have;
-  for (std::size_t index = 0; index < outputs.size(); ++index) {
+  for (std::size_t index = 0; index < graph.nodes.size(); ++index) {
     const Node& node = graph.nodes[index];
-    const auto expires = [&](const Event& event) {
-      return node.ttl > 0 && !event.value.has_value() && event.time >= to &&
-             event.time <= to + kClosingMargin;
-    };
     have.push_back(
         timings[index].lag == 0 && node.op != Op::kSuppress &&
-        std::ranges::none_of(outputs[index].events, expires) &&
         std::ranges::all_of(node.inputs, [&](std::size_t input) { return have[input]; }));
   }
   return have;
@@ -74,7 +68,7 @@ Results expected_in_range(const Graph& graph, const Style& style, Range range) {
   std::erase_if(cut.inputs, [&](const Input& input) { return input.time() >= range.to; });
   cut.advances_to = range.to - 1;
   const Outputs as_of = interpret(cut);
-  const std::vector<bool> has_rows = have_rows_as_of(graph, whole, range.to);
+  const std::vector<bool> has_rows = have_rows_as_of(graph);
   Results expected;
   for (const auto& [index, lines] : expected_results(graph, style, whole).nodes) {
     const Node& node = graph.nodes[index];

@@ -306,6 +306,32 @@ TEST_P(ReportedCases, CountsOfSilentKeysHaveExpiredAtTheEnd) {
               UnorderedElementsAre("k0 32"));
 }
 
+// The window makes the end of the input close in several stages.
+TEST_P(ReportedCases, TheEndOfTheInputExpiresNoRowThatIsDueAfterIt) {
+  const auto program = [](StreamBuilder& builder) {
+    const Rows rows = builder.from(kRows, &Row::at);
+    rows.group_by(&Row::user).count("n").expire_after(seconds(1)).to(kOut);
+    rows.group_by(&Row::shop)
+        .windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
+        .emit(Emit::kOnClose)
+        .count("hours")
+        .to_stream()
+        .group_by([](const Windowed<Text>& /*hour*/, Number /*count*/) { return Text("all"); })
+        .windowed_by(TimeWindows::tumbling(hours(2), kNoGrace))
+        .emit(Emit::kOnClose)
+        .count("days")
+        .to_stream()
+        .map([](const Windowed<Text>& day, Number count) { return std::pair(day.key, count); })
+        .to(kOut);
+  };
+  const std::vector<Row> rows{{"due", "w", 1, kEight},
+                              {"next", "x", 1, kEight + microseconds(1000)},
+                              {"later", "y", 1, kEight + microseconds(2000)},
+                              {"last", "z", 1, kEight + seconds(1)}};
+  EXPECT_THAT(results_of({program, {{kRows.name, rows}}, &Row::shop, true}),
+              UnorderedElementsAre("next 1", "later 1", "last 1", "all 4"));
+}
+
 // Appends the digit of each row to those of its key.
 void write_digits(const Rows& rows) {
   rows.group_by_key()
