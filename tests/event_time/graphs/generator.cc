@@ -269,6 +269,15 @@ class Generator {
     if (has_timers || (op >= Op::kInTimeOrder && op <= Op::kAsofJoin && op != Op::kJoinForever)) {
       node.grace = duration_or_zero();
     }
+    if (op == Op::kStreamJoin && node.salt % 3 == 0) {
+      negate_lower_bound(node);
+    }
+  }
+
+  // An unmatched record still becomes due after its own time.
+  static void negate_lower_bound(Node& join) {
+    Millis& lower = join.size < join.advance ? join.size : join.advance;
+    lower = -(join.join == Join::kInner ? lower : std::min(lower, join.grace));
   }
 
   void draw_options(Node& node) {
