@@ -148,7 +148,7 @@ class Inheritance(ImportCase):
         self.sql("CREATE TABLE t1 () INHERITS (t); CREATE UNLOGGED TABLE t2 () INHERITS (t1);"
                  "INSERT INTO t1 VALUES (6, 6); INSERT INTO t2 VALUES (7, 7)")
         remedy = self.run_import().split("run:")[1]
-        self.assertRegex(self.findings(), "(?s)importDegraded.*inheritance children")
+        self.assertRegex(self.findings(), "(?s)importDegraded.*inheritance children.*does not inherit the key")
         self.sql(remedy + "UPDATE t SET n = 0")
         self.assertEqual(self.run_import(), "")
         self.assertNotIn("importDegraded", self.findings())

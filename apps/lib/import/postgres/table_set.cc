@@ -181,9 +181,12 @@ void TableSet::check_children(const ImportedTable& table) {
   }
   problems_.set(
       ProblemKind::kLacksChildren, table.topic,
-      fmt::format("no topic has the rows of inheritance children of table {} that are not "
-                  "published; to give each its own topic, run: {}",
-                  table.catalog.text(), fmt::join(table.catalog.child_needs, " ")));
+      fmt::format(
+          "no topic has the rows of inheritance children of table {} that are not "
+          "published. A child does not inherit the key, and PostgreSQL refuses updates and "
+          "deletions in a published table without a key or a replica identity; to give each "
+          "child its own topic, run: {}",
+          table.catalog.text(), fmt::join(table.catalog.child_needs, " ")));
 }
 
 // Returns whether a copy begins or restarts.
