@@ -44,7 +44,7 @@ class Topics(ImportCase):
         self.weir("topic", "alter", "shop.public.t", "--config", "cleanup.policy=delete")
         self.weir("topic", "delete-records", "shop.public.t", "--partition", "0", "--before", "1")
         for _ in range(2):
-            self.assertRegex(self.run_import(code=1), "retention of topic shop.public.t has deleted.*--resync")
+            self.assertRegex(self.run_import(code=1), "shop.public.t has lost.*retention.*delete-records.*--resync")
         self.assert_imports("--resync")
         self.assertEqual(self.settings("shop.public.t", "cleanup.policy"), ["compact"])
 

@@ -101,15 +101,17 @@ Status TopicWriter::adopt(const std::string& name, const TopicConfig& config,
     WEIR_TRY_ASSIGN(const std::optional<std::string> deleted, review.find_deleted());
     if (deleted && is_table) {
       return Error(Errc::kOffsetOutOfRange,
-                   fmt::format("the retention of topic {} has deleted the records of {}, so it may "
-                               "lack rows; start import {} once with --resync, which also corrects "
-                               "the topic's settings",
+                   fmt::format("topic {} has lost the records of {} to retention or to a request "
+                               "such as `weir topic delete-records`, so it may lack rows; start "
+                               "import {} once with --resync, which also corrects the topic's "
+                               "settings",
                                name, *deleted, options_.name));
     }
     if (deleted) {
       WEIR_WARN(
-          "the retention of topic {} has deleted the records of {}; to import them again, delete "
-          "the topic and start import {} once with --resync",
+          "topic {} has lost the records of {} to retention or to a request such as `weir topic "
+          "delete-records`; to import them again, delete the topic and start import {} once with "
+          "--resync",
           name, *deleted, options_.name);
     }
   }
