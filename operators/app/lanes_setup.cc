@@ -23,7 +23,12 @@ Outcome as_of_the_handler(Outcome outcome, OnExhausted on_exhausted,
       outcome.kind == Outcome::Kind::kStop ||
       (outcome.kind == Outcome::Kind::kRetry && on_exhausted == OnExhausted::kStop);
   if (may_stop && !outcome.cause.ok() && outcome.cause.error().code() != Errc::kHandlerThrew) {
-    outcome.cause = Error(Errc::kHandlerThrew, plain_error_text(outcome.cause.error()));
+    // The name of the code suggests an exception. Without a record, there was one.
+    const bool is_returned = outcome.kind == Outcome::Kind::kStop && record != nullptr;
+    outcome.cause = Error(
+        Errc::kHandlerThrew,
+        fmt::format("{}{}", is_returned ? "stopped by Outcome::stop, not by an exception: " : "",
+                    plain_error_text(outcome.cause.error())));
   }
   if (may_stop && !outcome.cause.ok() && record != nullptr) {
     outcome.cause =

@@ -153,7 +153,8 @@ TEST(Lanes, EndTheProgramWhenAHandlerStopsIt) {
 
   ASSERT_FALSE(stopped.ok());
   EXPECT_EQ(stopped.error().code(), Errc::kHandlerThrew);
-  EXPECT_THAT(stopped.error().message(), HasSubstr("out of money"));
+  EXPECT_THAT(stopped.error().message(),
+              HasSubstr("Outcome::stop, not by an exception: TIMED_OUT: out of money"));
 }
 
 TEST(Lanes, DropNullsAndCountThemAndLetBadBytesGoToTheDeadLetters) {
