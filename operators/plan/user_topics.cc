@@ -1,4 +1,5 @@
 #include "operators/calendar/window_shape.h"
+#include "operators/plan/graph.h"
 #include "operators/plan/order_plan.h"
 #include "operators/plan/ordered_stages.h"
 #include "operators/plan/plan.h"
@@ -13,6 +14,18 @@
 
 namespace weir::internal {
 namespace {
+
+// A generated name says little, so the nearest topic of the other side follows it.
+std::string lookup_join_text(const Plan& plan, const PlanNode& join) {
+  const NodeId right = join.join_inputs.empty() ? join.parents.back() : join.join_inputs.back();
+  for (const NodeId id : upstream(plan, right, kAcrossTasks)) {
+    if (const PlanNode& node = plan.nodes[id];
+        node.kind == NodeKind::kSource && !node.is_internal && !node.topics.empty()) {
+      return "'" + join.name + "' with topic " + node.topics.front();
+    }
+  }
+  return "'" + join.name + "'";
+}
 
 void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics) {
   const bool is_sink = node.kind == NodeKind::kSink;
@@ -98,6 +111,9 @@ UserTopics user_topics(const Topology& topology) {
   for (const PlanNode& node : plan.nodes) {
     add_user_topics(plan, node, topics);
     add_timer_stores(plan, node, topics);
+    if (node.op == Operator::kTableLookup || node.op == Operator::kAsofJoin) {
+      topics.lookup_joins.push_back(lookup_join_text(plan, node));
+    }
     if (node.windows != nullptr && node.windows->shape->calendar.has_value()) {
       topics.time_zone = node.windows->shape->calendar->zone_name();
     }

@@ -449,7 +449,7 @@ class AsAService(JobCase):
         expected = [("1001", "Leeds"), ("7", "York")]
         self.assertEqual(self.rows("cities", "--read", "shops=" + shops, orders, "--key", "shops=id"), expected)
         self.assertEqual(self.rows("cities", "--read", orders), [("1001", "unknown"), ("7", "unknown")])
-        self.assert_said("topic shops is empty", "2 records found no row")
+        self.assert_said("topic shops is empty", "2 records found no row in the join '", "' with topic shops")
         self.assert_fails(2, "--key shops=MEMBER", program="cities", arguments=("--load", "shops=" + shops))
         self.run_program("cities", "--load", "shops=" + shops, orders, "--key", "shops=id", "--partitions", "4")
         self.run_program("cities", "--until-end")

@@ -168,8 +168,11 @@ Result<bool> ResultPrinter::report_losses(RunLosses& losses, bool accepts_all) c
            "timers", "the end of the input fires only event-time timers that were set before it");
   }
   if (losses.join_misses > 0) {
-    cli::say("{}: {} found no row in a joined table\n", program_,
-             cli::count_with_noun(losses.join_misses, "record"));
+    cli::say(
+        "{}: {} found no row in the join {}; if that is unexpected, compare the keys and times of "
+        "both sides\n",
+        program_, cli::count_with_noun(losses.join_misses, "record"),
+        fmt::format("{}", fmt::join(losses.joins, " or the join ")));
   }
   return has_loss;
 }

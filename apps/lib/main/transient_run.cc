@@ -127,6 +127,7 @@ Status TransientRun::finish() {
 
 Result<RunLosses> TransientRun::stop() {
   RunLosses losses;
+  losses.joins = trial_.topics.lookup_joins;
   count_drops(losses);
   WEIR_TRY(has_finished_ ? count_timers(losses) : Status());
   WEIR_TRY(collect_dead_letters(losses));

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::main_program {
 
@@ -20,6 +21,7 @@ struct RunLosses {
   std::map<std::string, std::uint64_t> dropped;  // by reason
   std::map<std::string, std::uint64_t> unfired_timers;
   std::uint64_t join_misses = 0;
+  std::vector<std::string> joins;  // those that can have missed; tasks do not count by join
   FileLetters dead_letters;
 };
 

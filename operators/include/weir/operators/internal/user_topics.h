@@ -47,6 +47,8 @@ struct UserTopics {
   // The results of one record rejoin behind repartition topics. Calls could give another order.
   bool has_rejoining_branches = false;
   bool has_ordered_topics = false;  // it sorts a repartition topic
+  // The joins that count their misses, as "'NAME' with topic TOPIC".
+  std::vector<std::string> lookup_joins;
 };
 
 UserTopics user_topics(const Topology& topology);
