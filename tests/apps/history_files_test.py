@@ -272,6 +272,8 @@ class Forms(JobCase):
         self.assert_said("no column for the member 'day' among text, CO(GT), namespace, so it is empty")
         self.values("forms", text, code=1)
         self.assert_said("in.csv:2: column CO(GT): 'NA' is not a number", "--null-marker")
+        self.values("forms", "text,namespace\nx,2026-05-04T08:00:00Z\n", code=1)
+        self.assert_said("is a date or a time, but its member is a number", "std::chrono::sys_seconds")
         self.values("forms", "text,Côte\nx,y\n".encode("cp1252"), code=1)
         self.assert_said("in.csv:1: ", "--encoding")
 

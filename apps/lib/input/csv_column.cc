@@ -322,6 +322,12 @@ Result<CsvColumn::Value> CsvColumn::refuse_number(const std::string& cell) const
   if (!is_member_) {
     return Value{json_string(cell)};
   }
+  if (read_date(cell, spelling_.times.date_format, 0).is_valid()) {
+    return Error(Errc::kInvalidRecord,
+                 fmt::format("'{}' is a date or a time, but its member is a number; declare the "
+                             "member as a time, such as std::chrono::sys_seconds",
+                             shown_cell(cell)));
+  }
   return Error(Errc::kInvalidRecord,
                fmt::format("'{}' is not a number; if it stands for no value, set --null-marker to "
                            "it, and declare the member as a std::optional",
