@@ -51,8 +51,14 @@ Result<std::shared_ptr<Partition>> open_beside_holder(const Partition::Environme
 void report_recovery(const Partition& partition) {
   const RecoveryReport& report = partition.recovery();
   if (report.truncated_bytes > 0 || report.segments_removed > 0) {
+    // A `memory` topic acknowledges before the sync, and so does a leader with acks=1.
+    const bool acknowledges_synced = partition.settings().durability == DurabilityMode::kFsync &&
+                                     !partition.options().replicated;
     WEIR_WARN(
+        "removed unfinished writes, as is normal after a crash; no acknowledged record is lost "
+        "unless {}another message reports damage or loss; "
         "recovered partition={} cut_bytes={} cut_from_offset={} segments_removed={} reason=\"{}\"",
+        acknowledges_synced ? "" : "the machine itself failed, or ",
         partition.options().name.to_string(), report.truncated_bytes, report.truncated_from.value(),
         report.segments_removed, report.reason);
   }

@@ -243,7 +243,7 @@ class Damage(Case):
         with open(self.segment, "ab") as file:
             file.write(b"\0\0\0\0\0\0\0\3\0\0\1\0 torn")
         self.weir("produce", "t", stdin=b"four\n")
-        self.assertIn("recovered partition=t-0", self.stderr)
+        self.assertRegex(self.stderr, "no acknowledged record is lost unless another .*recovered partition=t-0")
         self.assertEqual(self.weir("consume", "t"), b"one\ntwo\nthree\nfour\n")
 
     def test_a_flipped_byte_is_reported_where_it_is(self):
