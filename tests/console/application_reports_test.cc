@@ -267,6 +267,34 @@ TEST(ApplicationSessions, ShowTheRecordThatBlocksTheCommitOfLanes) {
               ::testing::Contains("group " + status->sessions.at(0).name));
 }
 
+TEST_F(ApplicationReport, NamesAHungHandlerBeforeAnOlderRecordThatWaitsForItsRetry) {
+  task().times.clear();
+  InstanceStatus instance;
+  instance.is_live = true;
+  instance.is_running = true;
+  instance.json = Json::parse(R"({"workers":1,"workersBusy":1,"stuck":[
+      {"topic":"chat","partition":0,"offset":1,"session":"ann","state":"queued",
+       "ageMs":60000,"stateMs":50000,"failures":1,"behind":0,"cause":"503"},
+      {"topic":"chat","partition":0,"offset":2,"session":"bob","state":"running",
+       "ageMs":55000,"stateMs":50000,"failures":0,"behind":0,"cause":null}]})");
+  status_.sessions.push_back({.name = "shop-bot", .instances = {instance}});
+  Json& json = status_.sessions[0].instances[0].json;
+
+  EXPECT_THAT(findings().at(0),
+              HasSubstr("stuck. Offset 2 of chat-0 (session bob) is in a call of the handler that "
+                        "has not returned for 50 seconds. The call occupies the only worker"));
+  EXPECT_THAT(findings().at(0), HasSubstr("Offset 1 of chat-0 (session ann) has failed 1 time"));
+  EXPECT_THAT(application_findings(status_, kNow).at(0).advice, HasSubstr("takes batches"));
+
+  json["workers"] = 2;
+  json["stuck"][1]["failures"] = 2;
+  EXPECT_THAT(findings().at(0), HasSubstr("50 seconds. It has failed 2 times before."));
+  EXPECT_THAT(findings().at(0), Not(HasSubstr("worker")));
+
+  json["stuck"][1]["stateMs"] = 1000;
+  EXPECT_THAT(findings().at(0), HasSubstr("stuck. Offset 1 of chat-0"));
+}
+
 TEST(WaitingInputs, AreDatedByTheirRecordOnTheFirstReading) {
   testing::ManualClock clock;
   testing::MemoryBackend log(clock);

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 
 namespace weir::report {
 namespace {
@@ -65,16 +66,60 @@ void find_blocked_threads(const ApplicationStatus& status, Timestamp now,
 }
 
 const char* stuck_session_step(const UnfinishedRecord& record) {
-  return record.failures == 0 && record.state == "running"
+  return record.is_hung()
              ? "Take a stack trace of the process, and give the handler's calls a timeout. The "
-               "committed offset cannot pass this record until the handler returns."
+               "committed offset cannot pass this record until the handler returns. If the handler "
+               "takes batches, any record of that call may be the cause."
              : "Correct the cause of the error. The committed offset cannot pass this record until "
                "it succeeds or is dead-lettered.";
 }
 
+struct StuckSession {
+  UnfinishedRecord record = {};
+  std::int64_t hung_workers = 0;  // of its instance, if all of them hang
+};
+
+// The number of workers if all are busy and every call is overdue, or else 0.
+std::int64_t hung_workers_of(const InstanceStatus& instance,
+                             const std::vector<UnfinishedRecord>& records) {
+  const auto count = [&](const char* key) {
+    const Json value = instance.json.value(key, Json());
+    return value.is_number_integer() ? value.get<std::int64_t>() : std::int64_t{0};
+  };
+  const bool has_recent_call = std::ranges::any_of(records, [](const UnfinishedRecord& one) {
+    return one.state == "running" && !one.is_hung();
+  });
+  return has_recent_call || count("workersBusy") < count("workers") ? 0 : count("workers");
+}
+
+// A hung handler comes first: it can be the reason why an older record is not retried.
+const StuckSession& likeliest_cause(const std::vector<StuckSession>& stuck) {
+  return *std::ranges::max_element(stuck, {}, [](const StuckSession& one) {
+    const bool is_hung = one.record.is_hung();
+    return std::tuple(is_hung, is_hung ? one.record.state_ms : 0, one.record.age_ms);
+  });
+}
+
+std::string stuck_session_text(const StuckSession& cause, const std::vector<StuckSession>& stuck) {
+  std::string text = cause.record.text();
+  if (!cause.record.is_hung()) {
+    return text;
+  }
+  if (cause.hung_workers == 1) {
+    text += " The call occupies the only worker of its instance, so other sessions wait.";
+  } else if (cause.hung_workers > 1) {
+    text +=
+        fmt::format(" Such calls occupy all {} workers of its instance, so other sessions wait.",
+                    cause.hung_workers);
+  }
+  const auto failing =
+      std::ranges::find_if(stuck, [](const StuckSession& one) { return !one.record.is_hung(); });
+  return failing == stuck.end() ? text : text + " " + failing->record.text();
+}
+
 void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& group, Timestamp now,
                          std::vector<Finding>& findings) {
-  std::vector<UnfinishedRecord> stuck;
+  std::vector<StuckSession> stuck;
   std::int64_t quarantined = 0;
   for (const InstanceStatus& instance : group.instances) {
     Result<std::vector<UnfinishedRecord>> records = unfinished_records(instance);
@@ -85,23 +130,27 @@ void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& gr
       record.age_ms = std::clamp<std::int64_t>(record.age_ms, 0, now) +
                       (record.is_stuck() && !instance.is_live ? instance.age_ms : 0);
     }
-    std::ranges::copy_if(*records, std::back_inserter(stuck), &UnfinishedRecord::is_stuck);
+    const std::int64_t hung_workers = hung_workers_of(instance, *records);
+    for (const UnfinishedRecord& record : *records) {
+      if (record.is_stuck()) {
+        stuck.push_back({record, hung_workers});
+      }
+    }
     const Json sessions = instance.json.value("sessionsQuarantined", Json());
     add_known(quarantined, sessions.is_number_integer() ? sessions.get<std::int64_t>() : 0);
   }
   if (!stuck.empty()) {
-    const UnfinishedRecord& oldest =
-        *std::ranges::max_element(stuck, {}, &UnfinishedRecord::age_ms);
+    const StuckSession& cause = likeliest_cause(stuck);
     const std::string count = std::ssize(stuck) == 1 ? "A session of group " + group.name + " is"
                                                      : fmt::format("{} sessions of group {} are",
                                                                    stuck.size(), group.name);
     findings.push_back({Severity::kWarning,
                         "stuckSession",
-                        fmt::format("{} stuck. {}", count, oldest.text()),
-                        stuck_session_step(oldest),
-                        {"sessions", status.id, oldest.partition.partition.value()},
+                        fmt::format("{} stuck. {}", count, stuck_session_text(cause, stuck)),
+                        stuck_session_step(cause.record),
+                        {"sessions", status.id, cause.record.partition.partition.value()},
                         "",
-                        now - oldest.age_ms});
+                        now - cause.record.age_ms});
     if (is_own_group(status, group.name)) {
       findings.back().holds_up = {"application " + status.id, "group " + group.name};
     }

@@ -205,6 +205,10 @@ bool UnfinishedRecord::is_stuck() const {
   if (failures > 0 || state == "dead_letter") {
     return failures >= kStuckAfterFailures || age_ms >= kFailingStuckAfterMs;
   }
+  return is_hung();
+}
+
+bool UnfinishedRecord::is_hung() const {
   return state == "running" && state_ms >= kRunningStuckAfterMs;
 }
 
@@ -214,6 +218,12 @@ std::string UnfinishedRecord::text() const {
   const std::string error = cause.empty() ? "" : ": " + internal::plain_error_text(cause);
   if (state == "dead_letter") {
     words += fmt::format("waits to be written to the dead-letter topic{}.", error);
+  } else if (is_hung()) {
+    words += fmt::format("is in a call of the handler that has not returned for {}.",
+                         duration_words(state_ms));
+    if (failures > 0) {
+      words += fmt::format(" It has failed {} before{}.", count_words(failures, "time"), error);
+    }
   } else if (failures > 0) {
     words += fmt::format("has failed {} in {}{}.", count_words(failures, "time"),
                          duration_words(age_ms), error);

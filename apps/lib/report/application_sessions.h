@@ -24,6 +24,8 @@ struct UnfinishedRecord {
 
   // It has failed repeatedly or for long, or its handler or its dead letter is overdue.
   bool is_stuck() const;
+  // The call of its handler is overdue, whether or not earlier attempts have failed.
+  bool is_hung() const;
   // What holds it up, in sentences.
   std::string text() const;
 };
