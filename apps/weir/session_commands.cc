@@ -184,6 +184,10 @@ void print_instance(Output& out, const SessionGroup& group, const InstanceStatus
   print_quarantined(out, instance.json.value("quarantined", Json::array()));
 }
 
+constexpr const char* kUnseenCauses =
+    "An instance is also not seen if it has died, has weir.http.pages=probes, or has a token that "
+    "is not in WEIR_HTTP_TOKEN_FILE here";
+
 void print_unseen(Output& out, const SessionGroup& group) {
   if (group.instances.empty()) {
     out.line(fmt::format("Group: {}\tState: unknown", escaped(group.name)));
@@ -192,8 +196,8 @@ void print_unseen(Output& out, const SessionGroup& group) {
     return;
   }
   out.line(fmt::format(
-      "Not seen: no current status of {} of group {}; add --http for each running instance",
-      count_with_noun(group.unseen.size(), "partition"), escaped(group.name)));
+      "Not seen: no current status of {} of group {}; add --http for each running instance. {}",
+      count_with_noun(group.unseen.size(), "partition"), escaped(group.name), kUnseenCauses));
   Columns columns({"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST"});
   const auto number = [](std::optional<std::int64_t> value) {
     return value.has_value() ? std::to_string(*value) : "";
@@ -354,9 +358,9 @@ class SessionCommand {
       errors_.emplace_back(
           Errc::kNotFound,
           fmt::format("cannot see session {} of group {}: there is no current status of {}; "
-                      "specify the owner's endpoint with --http",
+                      "specify the owner's endpoint with --http. {}",
                       printed_session(*filter_.session), group.name,
-                      missing.empty() ? "its partition" : partition_names(missing)));
+                      missing.empty() ? "its partition" : partition_names(missing), kUnseenCauses));
     }
   }
 

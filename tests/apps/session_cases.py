@@ -258,7 +258,9 @@ def tool_sees_the_group_or_says_what_it_misses(fleet):
     # An instance that is slow to answer returns its previous status.
     fleet.wait_until(lambda: numbers(unseen(*a, log=False)) == owned["b"], "b's partitions are not seen")
     fleet.wait_until(lambda: unseen(*a, *b, log=False) == [], "all partitions are seen")
-    assert "Not seen: no current status of 2 partitions" in fleet.weir("session", "list", *a, log=False)
+    partial = fleet.weir("session", "list", *a, log=False)
+    assert "Not seen: no current status of 2 partitions" in partial
+    assert "has died, has weir.http.pages=probes, or has a token" in partial
     fleet.wait_until(lambda: [row["lag"] for row in unseen(*b)] == [1, 0], "the log shows the lag of a's partitions")
     assert all(row["clientId"] and row["host"] for row in unseen(*b))
     assert numbers(unseen()) == list(PARTITIONS)

@@ -295,6 +295,19 @@ TEST_F(ApplicationReport, NamesAHungHandlerBeforeAnOlderRecordThatWaitsForItsRet
   EXPECT_THAT(findings().at(0), HasSubstr("stuck. Offset 1 of chat-0"));
 }
 
+TEST_F(ApplicationReport, GivesEveryReasonWhyAnInstanceCannotBeAsked) {
+  status_.waiting = WaitingInput{orders(3), Offset(1), kNoon, "two"};
+  status_.is_partial = true;
+  status_.sessions.push_back({.name = "shop-bot"});
+  const std::vector<Finding> found = application_findings(status_, kNow);
+  EXPECT_THAT(found.at(0).advice, HasSubstr("has ended"));
+  EXPECT_THAT(found.at(1).advice, HasSubstr("is still running"));
+  for (const Finding& finding : {found.at(0), found.at(1)}) {
+    EXPECT_THAT(finding.advice, HasSubstr("weir.http.pages=probes"));
+    EXPECT_THAT(finding.advice, HasSubstr("WEIR_HTTP_TOKEN_FILE"));
+  }
+}
+
 TEST(WaitingInputs, AreDatedByTheirRecordOnTheFirstReading) {
   testing::ManualClock clock;
   testing::MemoryBackend log(clock);

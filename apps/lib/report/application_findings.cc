@@ -178,8 +178,10 @@ void find_unasked_instances(const ApplicationStatus& status, std::vector<Finding
          fmt::format("{} of {} cannot be asked, so its {} may be stuck without a finding.",
                      status.is_partial ? "An instance" : "The process", status.id,
                      has_windows ? "windows" : "sessions"),
-         "Start each instance with --http. If it is still not found, give that address with "
-         "--app-address. If it has a token, set WEIR_HTTP_TOKEN_FILE here too.",
+         "Check that each instance is still running, and has --http without "
+         "weir.http.pages=probes. "
+         "If it is still not found, give that address with --app-address. If it has a token, set "
+         "WEIR_HTTP_TOKEN_FILE here too.",
          {has_windows ? "time" : "sessions", status.id}});
   }
 }

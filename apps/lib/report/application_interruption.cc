@@ -104,8 +104,9 @@ Finding stalled_application(const ApplicationStatus& status, const WaitingInput&
                       waiting.instance.empty() ? "it" : "instance " + waiting.instance,
                       last_commit_words(status.graph(), waiting, now)),
           "Check whether its process has ended, is paused, is blocked in a handler or is restoring "
-          "its state. To ask it, run it with --http, and give this reader its --state-dir or "
-          "--app-address.",
+          "its state. A running instance can be asked if it has --http without "
+          "weir.http.pages=probes, and this reader has its --state-dir or --app-address. If it has "
+          "a token, set WEIR_HTTP_TOKEN_FILE here too.",
           application_target(status),
           "",
           waiting.since};

@@ -26,7 +26,8 @@ constexpr Duration kLocalSessionsWait = std::chrono::milliseconds(100);
 constexpr const char* kLiveDataAdvice =
     "For live data, open its own console (--console or run_with_console()); or let it serve its "
     "status pages (--http, app_pages() or session_pages()), and give that address to the console "
-    "(--app-address or ConsoleScope::app_addresses).";
+    "(--app-address or ConsoleScope::app_addresses). weir.http.pages=probes withholds the data, "
+    "and pages with a token need WEIR_HTTP_TOKEN_FILE here too.";
 
 // The addresses that the operator or the state directory gives, which are trusted.
 std::set<std::string> known_addresses(const ApplicationSources& sources, const std::string& id,
