@@ -434,7 +434,8 @@ void SessionProcessorImpl::watch_progress() {
                    .restored_records = restored_,
                    .commits = signals.commits,
                    .commit_failures = signals.commit_failures,
-                   .commit_interval = options().lanes.commit_interval},
+                   .commit_interval = options().lanes.commit_interval,
+                   .lease = backend_.is_shared() ? shared_.lease.remaining() : Duration::max()},
                   now);
 }
 

@@ -13,9 +13,34 @@ namespace {
 constexpr Duration kPollSilenceMax = std::chrono::seconds(30);
 // A commit that has failed and was not repeated within this time is no longer needed.
 constexpr Duration kCommitRetryTime = std::chrono::seconds(5);
+// A longer lease counts as renewed, because an endless one never is.
+constexpr Duration kWatchedLeaseMax = std::chrono::hours(1);
 constexpr const char* kStartingCause = "assigned partitions cannot start";
 
 }  // namespace
+
+std::optional<Stall> SessionStalls::prolong(std::optional<Stall> stall, Duration lease,
+                                            MonotonicTime now) {
+  lease = std::min(lease, kWatchedLeaseMax);
+  const Duration lease_before = std::exchange(lease_, lease);
+  const MonotonicTime before = std::exchange(observed_at_, now).value_or(now);
+  if (lease > Duration::zero() && lease >= lease_before) {
+    awaits_answer_ = false;
+  } else if (now - before > kPollSilenceMax) {  // stall_of() has reported the silence
+    stalled_since_ = stalled_since_.value_or(before);
+    awaits_answer_ = true;
+  } else if (lease <= Duration::zero() && stalled_since_.has_value() && !stall.has_value()) {
+    awaits_answer_ = true;
+  }
+  if (awaits_answer_) {
+    return Stall{now - stalled_since_.value_or(now), ProgressWatch::kUnconfirmedCause};
+  }
+  stalled_since_.reset();
+  if (stall.has_value()) {
+    stalled_since_ = now - stall->age;
+  }
+  return stall;
+}
 
 void SessionStalls::observe(const std::string& group, const Facts& facts, MonotonicTime now) {
   std::vector<ProgressWatch::Wait> waits;
@@ -24,7 +49,9 @@ void SessionStalls::observe(const std::string& group, const Facts& facts, Monoto
                      "the group is rebalancing; it waits for a dead member until its "
                      "session.timeout.ms has passed, or its coordinator cannot be reached"});
   }
-  if (facts.is_unconfirmed) {
+  // The loss of the partitions does not end this wait.
+  is_unconfirmed_ = facts.is_unconfirmed || (is_unconfirmed_ && facts.lease <= Duration::zero());
+  if (is_unconfirmed_) {
     waits.push_back({"lease", 0, ProgressWatch::kUnconfirmedCause});
   }
   if (facts.starting_partitions > 0) {
@@ -36,7 +63,8 @@ void SessionStalls::observe(const std::string& group, const Facts& facts, Monoto
   if (failed_at_.has_value() && now - *failed_at_ - kCommitRetryTime < facts.commit_interval) {
     waits.push_back({"commit", facts.commits, "every commit fails", facts.commit_interval});
   }
-  const std::optional<Stall> stall = watch_.observe(std::move(waits), now);
+  const std::optional<Stall> stall =
+      prolong(watch_.observe(std::move(waits), now), facts.lease, now);
   bool was_stalled = false;
   {
     const MutexLock lock(mutex_);

@@ -26,6 +26,7 @@ class SessionStalls {
     std::uint64_t commits = 0;
     std::uint64_t commit_failures = 0;
     Duration commit_interval{};
+    Duration lease = Duration::max();  // what remains of it; each answer of the server extends it
   };
 
   bool is_due(MonotonicTime now) const { return watch_.is_due(now); }
@@ -35,7 +36,15 @@ class SessionStalls {
   void report(SessionReport& report) const;
 
  private:
+  // Continues a stall whose own wait has ended although the server has not answered since.
+  std::optional<Stall> prolong(std::optional<Stall> stall, Duration lease, MonotonicTime now);
+
   ProgressWatch watch_;
+  bool is_unconfirmed_ = false;
+  Duration lease_{};  // at the last observation
+  std::optional<MonotonicTime> observed_at_;
+  std::optional<MonotonicTime> stalled_since_;  // as of the last observation
+  bool awaits_answer_ = false;                  // the stall lasts until the lease is extended
   std::uint64_t commit_failures_ = 0;
   std::optional<MonotonicTime> failed_at_;
   mutable Mutex mutex_;

@@ -1,4 +1,5 @@
 #include "operators/instances/progress_watch.h"
+#include "operators/session/session_stalls.h"
 #include "tests/operators/support/app_world.h"
 #include "tests/support/succeeds.h"
 
@@ -47,6 +48,42 @@ TEST(ProgressWatch, APauseOfTheProcessIsNoStall) {
   ProgressWatch watch;
   EXPECT_FALSE(watch.observe({{"a"}}, MonotonicTime()).has_value());
   EXPECT_FALSE(watch.observe({{"a"}}, MonotonicTime() + std::chrono::hours(1)).has_value());
+}
+
+class ProcessorStalls : public ::testing::Test {
+ protected:
+  // Observes the facts in each second from `first` to `last`. Returns how often it was stalled.
+  int stalled_seconds(int first, int last, const internal::SessionStalls::Facts& facts) {
+    int stalled = 0;
+    for (int second = first; second <= last; ++second) {
+      stalls_.observe("bots", facts, MonotonicTime() + seconds(second));
+      SessionReport report;
+      stalls_.report(report);
+      stalled += report.waiting.empty() ? 0 : 1;
+    }
+    return stalled;
+  }
+
+  internal::SessionStalls stalls_;
+};
+
+TEST_F(ProcessorStalls, OutlastsTheLossOfThePartitions) {
+  EXPECT_EQ(stalled_seconds(0, 19, {.is_unconfirmed = true, .lease = seconds(0)}), 0);
+  EXPECT_EQ(stalled_seconds(20, 29, {.is_unconfirmed = true, .lease = seconds(0)}), 10);
+  EXPECT_EQ(stalled_seconds(30, 99, {.is_joining = true, .lease = seconds(0)}), 70);
+  EXPECT_EQ(stalled_seconds(100, 109, {.lease = seconds(40)}), 0);
+}
+
+TEST_F(ProcessorStalls, OutlastsARequestThatHasBlockedThePoll) {
+  EXPECT_EQ(stalled_seconds(0, 0, {.lease = seconds(40)}), 0);
+  EXPECT_EQ(stalled_seconds(35, 35, {.lease = seconds(5)}), 1);
+  EXPECT_EQ(stalled_seconds(36, 99, {.is_joining = true, .lease = seconds(0)}), 64);
+  EXPECT_EQ(stalled_seconds(100, 109, {.lease = seconds(40)}), 0);
+}
+
+TEST_F(ProcessorStalls, IsNotAssumedAfterASilenceIfTheLeaseIsEndless) {
+  EXPECT_EQ(stalled_seconds(0, 0, {}), 0);
+  EXPECT_EQ(stalled_seconds(60, 69, {}), 0);
 }
 
 class Stalls : public ::testing::Test {
