@@ -39,7 +39,7 @@ class Released(support.Case):
         self.unpack("0.2")
         self.leave_unread()
         self.assertEqual(self.revenue(), {"north": "19.99", "south": "5.25"})
-        self.assertEqual(self.plan_format("orders"), 3)
+        self.assertEqual(self.plan_format("orders"), 5)
         self.assertEqual(self.revenue(payments=PAYMENT), {"north": "19.99", "south": "10.50"})
 
     def test_a_downgrade_needs_a_drained_application(self):
@@ -52,7 +52,7 @@ class Released(support.Case):
         self.revenue()
         self.assertEqual(json.loads(self.weir("app", "downgrade", "orders", "-o", "json")),
                          {"application": "orders", "needsDowngrade": True, "executed": False})
-        self.assertEqual(self.plan_format("orders"), 3)
+        self.assertEqual(self.plan_format("orders"), 5)
         self.weir("app", "downgrade", "orders", "--execute")
         self.assertEqual(self.plan_format("orders"), 1)
         self.assertEqual(self.revenue("--config", "weir.repartition.order=arrival"),
