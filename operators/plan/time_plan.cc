@@ -57,10 +57,12 @@ class TimingSearch {
     }
   }
 
+  // The clock of lanes closes a stage later, when they have set their timers for the last results.
   void follow_parents(NodeId id, const PlanNode& of) {
+    const std::uint32_t stages = of.op == Operator::kLaneClock ? 1 : 0;
     for (const NodeId parent : of.parents) {
       if (parent != id) {
-        follow(id, parent, {0, plan_.nodes[parent].traits.delay_ms});
+        follow(id, parent, {stages, plan_.nodes[parent].traits.delay_ms});
       }
     }
   }

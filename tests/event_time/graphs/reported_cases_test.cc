@@ -332,6 +332,28 @@ TEST_P(ReportedCases, TheEndOfTheInputExpiresNoRowThatIsDueAfterIt) {
               UnorderedElementsAre("next 1", "later 1", "last 1", "all 4"));
 }
 
+TEST_P(ReportedCases, ATimerOfLanesFiresForAResultOfTheEndOfTheInput) {
+  using Lane = LaneContext<Text, Number, Number>;
+  const auto program = [](StreamBuilder& builder) {
+    const auto rows = builder.from(kRows, &Row::at).group_by_key();
+    rows.join_asof("last", rows, seconds(1), InnerJoiner{1}, Grace{seconds(1)})
+        .in_lanes(
+            Lanes<Text, Number, Number>{"sessions"}, {},
+            [](const Record<Text, Row>& record, Lane& lane) {
+              lane.set_timer(record.timestamp + 7);
+              return Outcome::ok();
+            },
+            TimerStore<Text>{"timeouts"},
+            [](const Text& shop, Timestamp time, Lane& lane) {
+              lane.forward({shop, time % kHour});
+              return Outcome::ok();
+            })
+        .to(kOut);
+  };
+  EXPECT_THAT(results_of({program, {{kRows.name, {{"a", "x", 1, kEight}}}}}),
+              UnorderedElementsAre("x 7"));
+}
+
 // Appends the digit of each row to those of its key.
 void write_digits(const Rows& rows) {
   rows.group_by_key()
