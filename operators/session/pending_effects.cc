@@ -19,6 +19,25 @@ NullableBytes view_of(const std::optional<std::string>& bytes) {
   return bytes.has_value() ? NullableBytes(*bytes) : NullableBytes();
 }
 
+// Takes the records from offset 0 to `end` without visiting them, by moving the others instead.
+// Takes nothing if the others may be more.
+PendingEffects::Records take_majority(PendingEffects::Records& records, Offset end) {
+  PendingEffects::Records taken;
+  const auto first = records.lower_bound(Offset(0));
+  if (first == records.end() ||
+      records.rbegin()->first.value() - end.value() >= end.value() - first->first.value()) {
+    return taken;
+  }
+  taken.swap(records);
+  while (taken.begin() != first) {
+    records.insert(records.end(), taken.extract(taken.begin()));
+  }
+  for (auto at = taken.lower_bound(end); at != taken.end();) {
+    records.insert(records.end(), taken.extract(at++));
+  }
+  return taken;
+}
+
 }  // namespace
 
 RecordRef OutputRecord::ref() const {
@@ -183,10 +202,10 @@ bool PendingEffects::splits_batch(const CommitReach& reach) const {
 }
 
 PendingEffects::Records PendingEffects::take(CommitReach reach) {
-  Records taken;
   const Offset last =
       reach.ahead.has_value() ? std::max(reach.end, reach.ahead->last()) : reach.end;
   const MutexLock lock(mutex_);
+  Records taken = take_majority(records_, reach.end);
   for (auto at = records_.lower_bound(Offset(0)); at != records_.end() && at->first <= last;) {
     const auto next = std::next(at);
     if (reach.contains(at->first, at->second)) {
