@@ -117,6 +117,25 @@ std::string stuck_session_text(const StuckSession& cause, const std::vector<Stuc
   return failing == stuck.end() ? text : text + " " + failing->record.text();
 }
 
+Finding stuck_session_finding(const ApplicationStatus& status, const SessionGroup& group,
+                              const std::vector<StuckSession>& stuck, Timestamp now) {
+  const StuckSession& cause = likeliest_cause(stuck);
+  const std::string count =
+      std::ssize(stuck) == 1 ? "A session of group " + group.name + " is"
+                             : fmt::format("{} sessions of group {} are", stuck.size(), group.name);
+  Finding finding{Severity::kWarning,
+                  "stuckSession",
+                  fmt::format("{} stuck. {}", count, stuck_session_text(cause, stuck)),
+                  stuck_session_step(cause.record),
+                  {"sessions", status.id, cause.record.partition.partition.value()},
+                  "",
+                  now - cause.record.age_ms};
+  if (is_own_group(status, group.name)) {
+    finding.holds_up = {"application " + status.id, "group " + group.name};
+  }
+  return finding;
+}
+
 void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& group, Timestamp now,
                          std::vector<Finding>& findings) {
   std::vector<StuckSession> stuck;
@@ -140,20 +159,7 @@ void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& gr
     add_known(quarantined, sessions.is_number_integer() ? sessions.get<std::int64_t>() : 0);
   }
   if (!stuck.empty()) {
-    const StuckSession& cause = likeliest_cause(stuck);
-    const std::string count = std::ssize(stuck) == 1 ? "A session of group " + group.name + " is"
-                                                     : fmt::format("{} sessions of group {} are",
-                                                                   stuck.size(), group.name);
-    findings.push_back({Severity::kWarning,
-                        "stuckSession",
-                        fmt::format("{} stuck. {}", count, stuck_session_text(cause, stuck)),
-                        stuck_session_step(cause.record),
-                        {"sessions", status.id, cause.record.partition.partition.value()},
-                        "",
-                        now - cause.record.age_ms});
-    if (is_own_group(status, group.name)) {
-      findings.back().holds_up = {"application " + status.id, "group " + group.name};
-    }
+    findings.push_back(stuck_session_finding(status, group, stuck, now));
   }
   if (quarantined > 0) {
     findings.push_back({Severity::kWarning,
