@@ -66,7 +66,7 @@ Results expected_in_range(const Graph& graph, const Style& style, Range range) {
   const Outputs whole = interpret(graph);
   Graph cut = graph;
   std::erase_if(cut.inputs, [&](const Input& input) { return input.time() >= range.to; });
-  cut.advances_to = range.to - 1;
+  cut.advances_to = range.to;
   const Outputs as_of = interpret(cut);
   const std::vector<bool> has_rows = have_rows_as_of(graph);
   Results expected;

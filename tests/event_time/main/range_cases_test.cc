@@ -220,5 +220,22 @@ TEST_F(RangeCases, ReleaseWhatAJoinHoldsForATable) {
               ElementsAre(3));
 }
 
+TEST_F(RangeCases, ExpireARowThatIsDueAtTheEndButNoLaterOne) {
+  create("in", 4);
+  append_at({0}, "due");
+  append_at({1, 1}, "next");
+  append_at({kDayMs}, "beyond");
+  StreamBuilder builder;
+  builder.from(kVisits, &Visit::at)
+      .group_by_key()
+      .count({"visits"})
+      .expire_after(std::chrono::hours(1))
+      .to(kNumbers);
+  EXPECT_THAT(values_in(run_replay(std::move(builder).build(), log(), {},
+                                   {.to_time = kFirstOfMarch + kHourMs}),
+                        kNumbers),
+              ElementsAre(2));
+}
+
 }  // namespace
 }  // namespace weir::test::event_time::range_cases_test
