@@ -24,9 +24,7 @@ if(TARGET weir_main)
   weir_compile_fast(large_state)
   target_link_libraries(large_state PRIVATE weir::main Boost::headers weir_warnings)
 
-  add_executable(file_jobs file_jobs/main.cc)
-  weir_compile_fast(file_jobs)
-  target_link_libraries(file_jobs PRIVATE weir::main weir_warnings)
+  add_subdirectory(ordinary)
 
   add_executable(service_calls_bench EXCLUDE_FROM_ALL service_calls/main.cc)
   weir_compile_fast(service_calls_bench)

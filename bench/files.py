@@ -251,8 +251,8 @@ def all_runs(runs: Runs, store_partitions: int) -> dict[str, Callable[[], Usage]
         "replay.budget": bind(runs.replay, "one-partition", *budget(BUDGET_MIB)),
         "topic": bind(runs.topic, "one-partition"),
         "topic.earlier": bind(earlier.topic, "one-partition"),
-        "columns-64": bind(runs.topic, "64-partitions", "file_jobs columns", "string"),
-        "columns-64.earlier": bind(earlier.topic, "64-partitions", "file_jobs columns", "string"),
+        "columns-64": bind(runs.topic, "64-partitions", "weir_ordinary columns", "string"),
+        "columns-64.earlier": bind(earlier.topic, "64-partitions", "weir_ordinary columns", "string"),
         "topic-64": bind(runs.topic, "64-partitions"),
         "first-start.few": bind(runs.first_start, FEW_STORE_PARTITIONS),
         "first-start": bind(runs.first_start, store_partitions)}

@@ -42,9 +42,9 @@ EXAMPLES = {"window-json": Read("temperatures", ("rows.jsonl",), WINDOW),
             "words": Read("count_words", ("words.txt",), WORDS)}
 READS = EXAMPLES | {
     "bars": Read("price_bars", ("trades.jsonl",), BARS),
-    "hopping": Read("file_jobs hopping", ("trades.jsonl",), HOPPING, 0.15),
-    "sliding": Read("file_jobs sliding", ("trades.jsonl",), SLIDING, 0.015),
-    "vector": Read("file_jobs vector", ("trades.jsonl",), VECTOR, 0.03),
-    "large-count": Read("file_jobs large-count", ("visits.jsonl",), COUNT, 0.3, budget_mib=32),
-    "stream-join": Read("file_jobs stream-join", ("trades.jsonl", "fills.jsonl"), STREAM_JOIN, 0.15),
-    "foreign-key-join": Read("file_jobs foreign-key-join", ("trades.jsonl", "limits.jsonl"), FOREIGN_KEY_JOIN, 0.15)}
+    "hopping": Read("weir_ordinary hopping", ("trades.jsonl",), HOPPING, 0.15),
+    "sliding": Read("weir_ordinary sliding", ("trades.jsonl",), SLIDING, 0.015),
+    "vector": Read("weir_ordinary vector", ("trades.jsonl",), VECTOR, 0.03),
+    "large-count": Read("weir_ordinary large-count", ("visits.jsonl",), COUNT, 0.3, budget_mib=32),
+    "stream-join": Read("weir_ordinary stream-join", ("trades.jsonl", "fills.jsonl"), STREAM_JOIN, 0.15),
+    "foreign-key-join": Read("weir_ordinary foreign-key-join", ("trades.jsonl", "limits.jsonl"), FOREIGN_KEY_JOIN, 0.15)}

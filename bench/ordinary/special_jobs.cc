@@ -1,12 +1,9 @@
-// The jobs of `scripts/bench files` that no example covers: file_jobs JOB [the options of run_main].
-// It also compiles with version 0.5, for --baseline-dir.
-#include <weir/main.h>
+// Programs that each depend on one optimization, such as the panes of hopping windows.
+#include "jobs.h"
+
 #include <weir/state/json_serde.h>
 
-#include <iostream>
-#include <map>
-
-namespace file_jobs {
+namespace weir_ordinary::special {
 
 struct Trade {
   std::string id, symbol;
@@ -51,10 +48,6 @@ using WindowOutput = weir::Topic<weir::Windowed<std::string>, V>;
 template <class Row>
 auto from(Builder& builder, const char* topic) {
   return builder.from(weir::Topic<std::string, Row>{topic}, &Row::at);
-}
-
-std::int64_t remainder_of(const Trade& trade, const Amount& other) {
-  return trade.size - other.amount;
 }
 
 void volumes(Builder& builder, const weir::TimeWindows& windows) {
@@ -108,44 +101,14 @@ void large_count(Builder& builder) {
       .to(Output<std::int64_t>{"totals"});
 }
 
-void stream_join(Builder& builder) {
-  from<Trade>(builder, "trades")
-      .select_key(&Trade::id)
-      .join(from<Amount>(builder, "fills").select_key(&Amount::id),
-            weir::JoinWindows(minutes(1), minutes(1), minutes(0)), remainder_of, {.name = "filled"})
-      .to(Output<std::int64_t>{"remainders"});
-}
-
-void foreign_key_join(Builder& builder) {
-  const auto limits = from<Amount>(builder, "limits")
-                          .select_key(&Amount::id)
-                          .to_table(weir::KvStore<std::string, Amount>{"limit-rows"});
-  from<Trade>(builder, "trades")
-      .select_key(&Trade::id)
-      .to_table(weir::KvStore<std::string, Trade>{"trade-rows"})
-      .join_on(limits, &Trade::symbol, remainder_of, "limited")
-      .to_stream()
-      .to(Output<std::optional<std::int64_t>>{"remainders"});
-}
-
 }  // namespace
-}  // namespace file_jobs
 
-int main(int argc, char** argv) {
-  const std::map<std::string, void (*)(weir::StreamBuilder&)> jobs{
-      {"hopping", file_jobs::hopping},
-      {"sliding", file_jobs::sliding},
-      {"vector", file_jobs::collect},
-      {"columns", file_jobs::hourly_columns},
-      {"large-count", file_jobs::large_count},
-      {"stream-join", file_jobs::stream_join},
-      {"foreign-key-join", file_jobs::foreign_key_join}};
-  const auto job = jobs.find(argc > 1 ? argv[1] : "");
-  if (job == jobs.end()) {
-    std::cerr << "file_jobs: the first argument is no job; run scripts/bench files\n";
-    return 2;
-  }
-  weir::StreamBuilder builder;
-  job->second(builder);
-  return weir::run_main(argc - 1, argv + 1, std::move(builder).build(), {.application_id = "job"});
+Jobs jobs() {
+  return {{"hopping", hopping},
+          {"sliding", sliding},
+          {"vector", collect},
+          {"columns", hourly_columns},
+          {"large-count", large_count}};
 }
+
+}  // namespace weir_ordinary::special

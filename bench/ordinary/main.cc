@@ -1,0 +1,26 @@
+// The programs of `scripts/bench ordinary`. They use only the API of 0.6, so that releases can be
+// compared.
+//
+//   weir_ordinary JOB [OPTION]...       with the options of run_main()
+#include "jobs.h"
+
+#include <weir/main.h>
+
+#include <iostream>
+
+int main(int argc, char** argv) {
+  weir_ordinary::Jobs jobs = weir_ordinary::plain::jobs();
+  jobs.merge(weir_ordinary::special::jobs());
+  const auto job = jobs.find(argc > 1 ? argv[1] : "");
+  if (job == jobs.end()) {
+    std::cerr << "weir_ordinary: the first argument is no job; use one of";
+    for (const auto& [name, build] : jobs) {
+      std::cerr << ' ' << name;
+    }
+    std::cerr << '\n';
+    return 2;
+  }
+  weir::StreamBuilder builder;
+  job->second(builder);
+  return weir::run_main(argc - 1, argv + 1, std::move(builder).build(), {.application_id = "job"});
+}
