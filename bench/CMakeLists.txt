@@ -44,8 +44,8 @@ if(WEIR_BUILD_TESTS)
   weir_add_test(NAME bench COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_test.py $<TARGET_FILE:weir_bench>)
   set_tests_properties(bench PROPERTIES TIMEOUT 600 COST 1000)  # the longest one: it starts first
   if(TARGET weir_main)
-    weir_add_test(NAME bench.files COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_files_test.py
-                                           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-    set_tests_properties(bench.files PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: ")
+    weir_add_test(NAME bench.ordinary COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_ordinary_test.py
+                                              ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+    set_tests_properties(bench.ordinary PROPERTIES TIMEOUT 600 SKIP_REGULAR_EXPRESSION "SKIPPED: ")
   endif()
 endif()

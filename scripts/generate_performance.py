@@ -16,7 +16,6 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from statistics import geometric_mean
 from typing import Any, NamedTuple
 from xml.sax.saxutils import escape
 
@@ -41,7 +40,8 @@ JOBS = {
     "avro": "--alone",
     "nexmark": "--one-thread",
     "second-thread": "",
-    "files": "--rounds 1 --baseline-dir ../weir-0.5/build/bin",
+    "ordinary": "--baseline-dir ../weir-0.6/build/bin",
+    "ordinary.special": "special --rounds 1 --baseline-dir ../weir-0.6/build/bin",
     "large-state": "--flink-share 0.125",
     "kafka-streams": "",
     "kafka-latency": "",
@@ -59,25 +59,29 @@ JOBS = {
 QUERIES = [f"q{number}" for number in range(23)]
 PIPELINES = {"word-count": "word count", "word-count.pre_aggregate": "word count with `pre_aggregate()`",
              "window": "tumbling count", "join": "stream-table join"}
-# The label of each job of `scripts/bench files`, and its target for the CPU time against version 0.5.
-FILE_READS = {"window-json": ("hourly window on JSON Lines", "0.7"), "window-csv": ("the same on CSV", "0.7"),
-              "rises": ("keyed function that depends on order", "0.7"), "words": ("word count", "0.7"),
-              "bars": ("price bars", "0.4"), "hopping": ("hopping sum, an hour by the minute", "0.1"),
-              "sliding": ("sliding sum of ten minutes", "0.1"), "vector": ("`aggregate` into a vector", "0.25"),
-              "large-count": ("count beyond a budget of 32 MiB", "0.7"), "stream-join": ("stream-stream join", "0.6"),
-              "foreign-key-join": ("foreign-key join", "0.6")}
-TOPIC_JOBS = {"topic": ("the window on a stored topic", "0.6"),
-              "columns-64": ("the same with `Columns` on 64 partitions", "0.5")}
+# The label of each plain job of `scripts/bench ordinary`, and its targets for the CPU time against version 0.6, on a
+# file and as a service.
+PLAIN_JOBS = {"words": ("the README's word count", "0.8", "0.6"), "map": ("map", "0.3", "1.0"),
+              "window": ("filter and window", "0.6", "0.45"), "protobuf": ("the same on Protobuf", "", "0.4"),
+              "keyed": ("keyed function", "0.6", "0.6"), "table-join": ("stream-table join", "0.4", "0.6"),
+              "stream-join": ("stream-stream join", "0.4", "0.7"), "foreign-key": ("foreign-key join", "0.75", "1.0"),
+              "lanes": ("lanes", "0.5", "0.5"), "tuned": ("window with `Columns` and no filter", "1.05", "1.05")}
+PLAIN_READS = {f"{job}.file": label for job, (label, target, _) in PLAIN_JOBS.items() if target}
+SPECIAL_READS = {"window-json": "hourly window on JSON Lines", "window-csv": "the same on CSV",
+                 "rises": "keyed function that depends on order", "bars": "price bars",
+                 "hopping": "hopping sum, an hour by the minute", "sliding": "sliding sum of ten minutes",
+                 "vector": "`aggregate` into a vector", "large-count": "count beyond a budget of 32 MiB"}
+TOPIC_JOBS = {"topic": "the hourly window on a stored topic", "columns-64": "the same with `Columns` on 64 partitions"}
 # These have a baseline of their own.
 FILE_JOBS = {"threads": ("the window with `--threads 8`", "1.15"),
-             **{f"{job}.shuffled": (f"{FILE_READS[job][0]}, shuffled", "2.0") for job in ("window-json", "rises")},
+             **{f"{job}.shuffled": (f"{SPECIAL_READS[job]}, shuffled", "2.0") for job in ("window-json", "rises")},
              "durable-words": ("`word_count FILE`, which is durable", "1.5"),
              "topic-64": ("`temperatures` on 64 partitions", "1.2"),
              "produce-csv": ("`weir produce` of CSV", "3.0"),
              "produce-keyed": ("`weir produce` with key and time fields on 64 partitions", "2.5"),
              "first-start": ("first start with many store partitions, for each", "1.5")}
 # The comparisons whose pipelines run with the default processing.guarantee, and the output that each default gives.
-DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "files", "large-state", "kafka-streams"}
+DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "ordinary", "ordinary.special", "large-state", "kafka-streams"}
 OUTPUTS = {"at_least_once": "at-least-once output", "auto": "exactly-once output"}
 SECONDS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
@@ -153,7 +157,7 @@ def product() -> dict[str, str]:
 
 def record(job: str) -> bool:
     """A failed run leaves the job's previous results in place."""
-    command = f"scripts/bench {job} {JOBS[job]}".strip()
+    command = f"scripts/bench {job.partition('.')[0]} {JOBS[job]}".strip()
     print(command, file=sys.stderr)
     measured = product()
     start = time.monotonic()
@@ -256,40 +260,62 @@ def second_thread() -> str:
                  "second-thread")
 
 
-def file_ratio(metric: str) -> str:
-    return rounded(Figure("files", metric).row()["ratio"], 2)
+def ratio_of(job: str, metric: str) -> str:
+    return rounded(Figure(job, metric).row()["ratio"], 2)
 
 
-def files() -> dict[str, str]:
-    figure = functools.partial(Figure, "files")
+def against_peers(job: str, name: str) -> list[str]:
+    return [str(Figure(job, f"{name}.cpu")), ratio_of(job, f"{name}.cpu"), ratio_of(job, f"{name}.against_earlier.cpu")]
+
+
+def ordinary() -> dict[str, str]:
+    figure = functools.partial(Figure, "ordinary")
+    tables = {}
+    for column, (mode, head) in enumerate((("file", "on a file"), ("service", "as a service"))):
+        rows = [[label, *against_peers("ordinary", f"{job}.{mode}"), targets[column]]
+                for job, (label, *targets) in PLAIN_JOBS.items() if targets[column]]
+        rows.append(["**geometric mean of seven**", *against_peers("ordinary", f"geometric_mean.{mode}"), ""])
+        tables[f"ordinary-{mode}"] = table([head, "CPU time", "against DuckDB", "against Weir 0.6", "its target"], rows,
+                                           "ordinary")
+    runs = {"latency.earlier": "Weir 0.6", "latency": "default settings"}
+    if setting := re.search(r"--latency-config (\S+)", results("ordinary")[0]["command"]):
+        runs["latency.configured"] = f"`{setting[1]}`"
+    return tables | {"ordinary-latency": table(["", "median", "CPU under this load", "CPU without input"], [
+        [label, str(figure(f"{run}.p50")),
+         *(f"{figure(f'{run}.{name}_cores').value():.2%}" for name in ("loaded", "idle"))]
+        for run, label in runs.items()], "ordinary")}
+
+
+def special() -> dict[str, str]:
+    name = "ordinary.special"
+    figure = functools.partial(Figure, name)
     jobs = [[label, str(figure(f"{job}.cpu")), figure(f"{job}.cpu").row()["against"],
-             str(figure(f"{job}.baseline.cpu")), file_ratio(f"{job}.cpu"), target]
+             str(figure(f"{job}.baseline.cpu")), ratio_of(name, f"{job}.cpu"), target]
             for job, (label, target) in FILE_JOBS.items()]
-    releases = [[label, str(figure(f"{job}.cpu")), file_ratio(f"{job}.cpu"),
-                 Pair(figure(f"{job}.cpu"), figure(f"{job}.earlier.cpu")).cells()[-1], target]
-                for job, (label, target) in (FILE_READS | TOPIC_JOBS).items()]
-    reads = [[FILE_READS[job][0], *(file_ratio(f"{job}.{name}") for name in ("wall", "budget.cpu")),
-              str(figure(f"{job}.budget.peak_rss"))] for job in FILE_READS]
-    return {"files": table(["", "CPU time", "against DuckDB", "against Weir 0.5", "its target"], releases, "files"),
-            "files-other": table(["", "CPU time", "baseline", "its CPU time", "ratio", "target"], jobs, "files"),
-            "files-scaling": table(["`--read`", "wall time against DuckDB", "CPU against a tenth of the input",
-                                    "peak memory"], [*reads, ["target", "1.0", "11", ""]], "files")}
+    releases = [[label, *against_peers(name, job)] for job, label in (SPECIAL_READS | TOPIC_JOBS).items()]
+    reads = [[label, ratio_of(name, f"{job}.budget.cpu"), str(figure(f"{job}.budget.peak_rss"))]
+             for job, label in (PLAIN_READS | SPECIAL_READS).items()]
+    return {"special": table(["", "CPU time", "against DuckDB", "against Weir 0.6"],
+                             [*releases, ["target", "", "", "1.05"]], name),
+            "special-other": table(["", "CPU time", "baseline", "its CPU time", "ratio", "target"], jobs, name),
+            "special-scaling": table(["`--read`", "CPU against a tenth of the input", "peak memory"],
+                                     [*reads, ["target", "11", ""]], name)}
 
 
 def replay() -> str:
-    figure = functools.partial(Figure, "files")
+    figure = functools.partial(Figure, "ordinary.special")
     rows = {"CPU time, against a durable run": ("replay", "cpu", "0.6"),
             "CPU time, against a tenth of the history": ("replay.budget", "cpu", "11"),
             "peak memory, against a tenth of the history": ("replay.budget", "peak_rss", "")}
     return table(["", "`--replay`", "baseline", "ratio", "target"],
                  [[label, *Pair(figure(f"{job}.{metric}"), figure(f"{job}.baseline.{metric}")).cells(), target]
-                  for label, (job, metric, target) in rows.items()], "files")
+                  for label, (job, metric, target) in rows.items()], "ordinary.special")
 
 
 def comparisons() -> dict[str, str]:
     queries = {"**geometric mean of q0 to q22**": "geometric_mean"} | {name: name for name in QUERIES} | {
         "`counts`": "counts", "`counts-nlohmann`": "counts-nlohmann"}
-    return files() | {
+    return ordinary() | special() | {
         "flink": cpu_and_memory("nexmark", "query", {
             label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
         "replay": replay(),
@@ -412,22 +438,20 @@ def percent_range(ratios: list[float]) -> str:
     return f"{100 * min(ratios):.0f} to {max(ratios):.0%}"
 
 
-def duckdb_ratios(metric: str) -> dict[str, float]:
-    return {job: float(Figure("files", f"{job}.{metric}").row()["ratio"]) for job in FILE_READS}
-
-
 def headlines() -> str:
     same_plans = [streams(name).ratio() for name in PIPELINES if not name.endswith(".pre_aggregate")]
-    cpu, wall = duckdb_ratios("cpu"), duckdb_ratios("wall")
-    joins = [ratio for job, ratio in cpu.items() if job.endswith("-join")]
+    on_files, as_services = (Figure("ordinary", f"geometric_mean.{mode}.cpu").row()["ratio"]
+                             for mode in ("file", "service"))
+    ratios = [Figure("ordinary", f"{job}.{mode}.cpu").row()["ratio"] for job in PLAIN_JOBS
+              for mode in ("file", "service") if job not in ("protobuf", "lanes", "tuned")]
     return (f"- **{flink('geometric_mean').ratio():.0%} of Apache Flink's CPU time** on the {len(QUERIES)} Nexmark "
             "queries, in the geometric mean. Each engine has a\n  parallelism of one, and Weir's input is already "
             f"partitioned ({conditions_of('nexmark')}).\n"
             f"- **{percent_range(same_plans)} of Kafka Streams' CPU time** for a count, a window and a join with the "
             f"same plans, on the same Kafka\n  broker ({conditions_of('kafka-streams')}).\n"
-            f"- **{geometric_mean(cpu.values()):.0%} of DuckDB's CPU time** and {geometric_mean(wall.values()):.0%} of "
-            f"its wall time for {len(cpu)} jobs on files, in the geometric mean. The CPU\n  time ranges from "
-            f"{percent_range(list(cpu.values()))}, and joins take {percent_range(joins)} ({release_of('files')}).")
+            f"- **{on_files:.0%} of DuckDB's CPU time** for seven ordinary programs on files, and {as_services:.0%} as "
+            "durable services on 16\n  partitions, in the geometric mean. The programs range from "
+            f"{percent_range(ratios)} ({release_of('ordinary')}).")
 
 
 def chart_groups() -> dict[str, dict[str, Pair]]:

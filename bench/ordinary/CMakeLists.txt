@@ -1,5 +1,5 @@
 # For --baseline-dir, copy this folder to bench/ of an earlier release, and add it there with add_subdirectory().
-add_executable(weir_ordinary main.cc plain_jobs.cc special_jobs.cc)
+add_executable(weir_ordinary latency.cc main.cc plain_jobs.cc special_jobs.cc)
 weir_compile_fast(weir_ordinary)
 weir_proto(ordinary bench/ordinary/order.proto)
 target_link_libraries(weir_ordinary PRIVATE weir::main protobuf::libprotobuf weir_warnings)

@@ -2,13 +2,18 @@
 // compared.
 //
 //   weir_ordinary JOB [OPTION]...       with the options of run_main()
+//   weir_ordinary latency ARGUMENT...   see latency.h
 #include "jobs.h"
+#include "latency.h"
 
 #include <weir/main.h>
 
 #include <iostream>
 
 int main(int argc, char** argv) {
+  if (argc > 1 && std::string_view(argv[1]) == "latency") {
+    return weir_ordinary::measure_latency({argv + 2, argv + argc});
+  }
   weir_ordinary::Jobs jobs = weir_ordinary::plain::jobs();
   jobs.merge(weir_ordinary::special::jobs());
   const auto job = jobs.find(argc > 1 ? argv[1] : "");

@@ -50,14 +50,14 @@ class GeneratePerformance(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return " ".join((root / "README.md").read_text().split())
 
-    def test_the_readme_covers_every_job_on_files(self):
-        jobs = ["window-json", "window-csv", "rises", "words", "bars", "hopping", "sliding", "vector", "large-count",
-                "stream-join", "foreign-key-join"]
-        cpu = [0.5, 1, 1, 1, 2, 2, 2, 2, 2, 8, 16]  # their product is 2 ** 11
-        ratios = {f"{job}.cpu": ratio for job, ratio in zip(jobs, cpu, strict=True)}
-        readme = self.readme_of(self.copy_with(ratios | {f"{job}.wall": 3 for job in jobs}, "files", "ratio"))
-        self.assertIn("**200% of DuckDB's CPU time** and 300% of its wall time for 11 jobs", readme)
-        self.assertIn("from 50 to 1600%, and joins take 800 to 1600%", readme)
+    def test_the_readme_covers_every_ordinary_program(self):
+        jobs = ["words", "map", "window", "keyed", "table-join", "stream-join", "foreign-key"]
+        ratios = {f"{job}.{mode}.cpu": 1 for job in jobs for mode in ("file", "service")}
+        ratios |= {"words.file.cpu": 0.5, "foreign-key.service.cpu": 16, "lanes.file.cpu": 99,
+                   "geometric_mean.file.cpu": 2, "geometric_mean.service.cpu": 3}
+        readme = self.readme_of(self.copy_with(ratios, "ordinary", "ratio"))
+        self.assertIn("**200% of DuckDB's CPU time** for seven ordinary programs on files, and 300% as durable", readme)
+        self.assertIn("from 50 to 1600%", readme)
 
     def test_the_readme_compares_only_equal_plans_with_kafka_streams(self):
         values = {f"{name}.kafka_streams.cpu": 100 for name in ("word-count", "window", "join")}

@@ -1,4 +1,4 @@
-"""The input of `scripts/bench files`. The same size always gives the same bytes."""
+"""The input of `scripts/bench ordinary`. The same size always gives the same bytes."""
 import datetime
 import hashlib
 import itertools
@@ -9,6 +9,8 @@ from pathlib import Path
 
 ROOMS = 1000
 SYMBOLS = 100
+SHOPS = 1000
+USERS_MAX = 100_000
 VOCABULARY = 200_000
 WORDS_PER_LINE = 10
 WORDS_PER_ROW = 5
@@ -57,16 +59,43 @@ def trades(count: int) -> Iterator[str]:
                f'"size":{rng.randrange(1, 1000)},"at":{START_MS + 10 * number}}}\n')
 
 
-def amounts(ids: Iterable[str], delay_ms: int) -> Iterator[str]:
-    for number, name in enumerate(ids):
-        yield f'{{"id":"{name}","amount":{number % 997},"at":{START_MS + delay_ms + 10 * number}}}\n'
-
-
-def long_ids(count: int) -> Iterator[str]:
-    """About half of them are distinct. Each has 200 bytes."""
+def visits(count: int) -> Iterator[str]:
+    """About half of the ids are distinct. Each has 200 bytes."""
     rng = random.Random(1)
-    for _ in range(count):
-        yield hashlib.shake_128(str(rng.randint(0, count * 2 // 3)).encode()).hexdigest(100)
+    for number in range(count):
+        name = hashlib.shake_128(str(rng.randint(0, count * 2 // 3)).encode()).hexdigest(100)
+        yield f'{{"id":"{name}","amount":{number % 997},"at":{START_MS + 10 * number}}}\n'
+
+
+def users_of(orders_count: int) -> range:
+    return range(min(USERS_MAX, orders_count // 3 + 1))
+
+
+def order_cents(count: int) -> list[int]:
+    return random.Random(3).choices(range(100_000), k=count)
+
+
+def orders(count: int) -> Iterator[str]:
+    """A hundred a second, so that no two have the same time."""
+    rng = random.Random(1)
+    tags = ("", '"web"', '"web","gift"', '"web","gift","express"')
+    rows = zip(rng.choices(range(SHOPS), k=count), rng.choices(users_of(count), k=count), order_cents(count),
+               strict=True)
+    for number, (shop, user, cents) in enumerate(rows):
+        yield (f'{{"id":"o{number}","shop":"shop-{shop}","user":"u{user}","cents":{cents},"price":{cents / 100},'
+               f'"tags":[{tags[cents % 4]}],"at":{START_MS + 10 * number}}}\n')
+
+
+def payments(count: int) -> Iterator[str]:
+    """Each order is paid within five minutes."""
+    for at, number, cents in sorted((START_MS + 10 * number + 3 * cents, number, cents)
+                                    for number, cents in enumerate(order_cents(count))):
+        yield f'{{"order":"o{number}","cents":{cents},"at":{at}}}\n'
+
+
+def customers(orders_count: int) -> Iterator[str]:
+    for user in users_of(orders_count):
+        yield f'{{"user":"u{user}","discount":{user % 100}}}\n'
 
 
 FILES: dict[str, Callable[[int], Iterable[str]]] = {
@@ -74,9 +103,10 @@ FILES: dict[str, Callable[[int], Iterable[str]]] = {
     "rows.jsonl": lambda rows: map(as_json, csv_rows(rows)),
     "words.txt": lambda rows: text_lines(rows * WORDS_PER_ROW),
     "trades.jsonl": trades,
-    "fills.jsonl": lambda rows: amounts((f"t{number}" for number in range(rows)), 5000),
-    "limits.jsonl": lambda _: amounts((f"s{number}" for number in range(SYMBOLS)), -5000),
-    "visits.jsonl": lambda rows: amounts(long_ids(rows), 0)}
+    "visits.jsonl": visits,
+    "orders.jsonl": orders,
+    "payments.jsonl": payments,
+    "customers.jsonl": customers}
 
 
 def generate(path: Path, rows: int) -> None:

@@ -1,6 +1,6 @@
 """Writes the result of a query to a file, and prints the CPU and wall seconds of that statement alone.
 
-    files_duckdb.py QUERY FILE
+    ordinary_duckdb.py QUERY FILE
 """
 import importlib
 import sys
