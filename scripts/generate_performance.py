@@ -14,6 +14,7 @@ import re
 import shlex
 import subprocess
 import sys
+import textwrap
 import time
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -204,7 +205,9 @@ def table(heads: list[str], rows: list[list[str]], job: str | None = None) -> st
     """Without a `job`, the last column holds the commands."""
     rule = ["---", *["--:"] * (len(heads) - 2), "--:" if job else "---"]
     text = "\n".join(f"| {' | '.join(cells)} |" for cells in [heads, rule, *rows])
-    return f"{text}\n\nCommand: {command_of(job)}" if job else text
+    if not job:
+        return text
+    return f"{text}\n\n" + textwrap.fill(f"Command: {command_of(job)}", 120, break_on_hyphens=False)
 
 
 def cpu_and_memory(job: str, first_head: str, rows: dict[str, tuple[Pair, Pair]]) -> str:
