@@ -2,9 +2,11 @@
 #include <weir/state/json_serde.h>
 #include <weir/state/protobuf_serde.h>
 #include <weir/state/serde_text.h>
+#include <weir/state/topic_serde.h>
 
 #include <gmock/gmock.h>
 #include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/struct.pb.h>
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 
@@ -152,6 +154,65 @@ TEST(ProtobufWrite, RefusesWhatCannotBeReadBack) {
   EXPECT_THAT([&] { written(text); }, ThrowsMessage<SerdeError>(HasSubstr("UTF-8")));
   EXPECT_THAT([] { written(google::protobuf::UninterpretedOption::NamePart()); },
               ThrowsMessage<SerdeError>(HasSubstr("name_part")));
+}
+
+// The reference is the library's own parser.
+void expect_written_if_parsable(const google::protobuf::Value& message) {
+  const std::string bytes = message.SerializeAsString();
+  std::string out = "before";
+  if (google::protobuf::Value().ParseFromString(bytes)) {
+    Serde<google::protobuf::Value>::write(message, out);
+    EXPECT_EQ(out, "before" + bytes);
+  } else {
+    EXPECT_THROW(Serde<google::protobuf::Value>::write(message, out), SerdeError);
+    EXPECT_EQ(out, "before");
+  }
+}
+
+TEST(ProtobufWrite, ChecksTheTextOfNestedMessagesAndMapKeys) {
+  for (const char* text : {"", "tea", "caf\xc3\xa9", "caf\xc3", "\xed\xa0\x80", "\xc0\xaf",
+                           "\xf0\x9f\x8d\xb5", "\xf4\x90\x80\x80"}) {
+    SCOPED_TRACE(text);
+    google::protobuf::Value list;
+    list.mutable_list_value()->add_values()->set_number_value(-1.5);
+    list.mutable_list_value()->add_values()->set_string_value(text);
+    expect_written_if_parsable(list);
+    google::protobuf::Value map;
+    (*map.mutable_struct_value()->mutable_fields())[text].set_bool_value(true);
+    expect_written_if_parsable(map);
+  }
+}
+
+TEST(ProtobufWrite, RefusesNestingExactlyWhereTheParserDoes) {
+  google::protobuf::Value outer;
+  google::protobuf::Value* inner = &outer;
+  for (int lists = 0; lists < 60; ++lists) {  // each adds two levels
+    inner = inner->mutable_list_value()->add_values();
+    expect_written_if_parsable(outer);
+  }
+  EXPECT_THAT([&] { written(outer); }, ThrowsMessage<SerdeError>(HasSubstr("nested")));
+}
+
+TEST(ProtobufWrite, AcceptsAnyBytesWhereTheParserDoes) {
+  google::protobuf::BytesValue bytes;
+  EXPECT_EQ(written(bytes), "");
+  bytes.set_value("caf\xe9");
+  EXPECT_EQ(written(bytes), "\n\4caf\xe9");
+  const std::string unknown_field = "\x12\1\xff";
+  EXPECT_EQ(written(Serde<google::protobuf::BytesValue>::read(unknown_field).value()),
+            unknown_field);
+}
+
+TEST(ProtobufRead, LeavesNothingOfTheMessageThatItReuses) {
+  using google::protobuf::ListValue;
+  static_assert(internal::ReadsInPlace<ListValue>);
+  ListValue list;
+  // The texts "a" and "b", and the unknown field 2.
+  ASSERT_TRUE(Serde<ListValue>::read_into("\n\3\x1a\1a\n\3\x1a\1b\x10\7", list).ok());
+  ASSERT_EQ(list.values_size(), 2);
+  EXPECT_FALSE(Serde<ListValue>::read_into("\n\x7f", list).ok());
+  ASSERT_TRUE(Serde<ListValue>::read_into("\n\2\x20\1", list).ok());
+  EXPECT_EQ(list.SerializeAsString(), "\n\2\x20\1");
 }
 
 }  // namespace

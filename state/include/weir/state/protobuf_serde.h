@@ -31,6 +31,8 @@ Status read_protobuf(ByteView bytes, google::protobuf::MessageLite& message);
 /// deterministic only within one binary, so messages are unsuitable as keys of stored data.
 template <ProtobufMessage T>
 struct Serde<T> {
+  using InPlaceSerde = Serde;  ///< The class that declares `read()` and `read_into()`.
+
   static constexpr std::string_view kName = "protobuf";  ///< The name of the serde.
   /// Returns the type layout, which an application records to detect a changed type.
   static std::string type_layout() {
@@ -45,10 +47,12 @@ struct Serde<T> {
   /// Errors: `kCorrupt`.
   static Result<T> read(ByteView bytes) {
     T message;
-    if (Status read = internal::read_protobuf(bytes, message); !read.ok()) {
-      return std::move(read).error();
-    }
+    WEIR_TRY(read_into(bytes, message));
     return message;
+  }
+  /// Like `read()`, but overwrites an existing value and reuses its memory.
+  static Status read_into(ByteView bytes, T& message) {
+    return internal::read_protobuf(bytes, message);
   }
 };
 

@@ -51,11 +51,15 @@ struct ProtobufSerde {
   /// Errors: `kCorrupt`.
   static Result<T> read(ByteView bytes) {
     T message;
-    WEIR_TRY(internal::read_protobuf(bytes, message));
+    WEIR_TRY(read_into(bytes, message));
     return message;
   }
-
   /// Like `read()`, but overwrites an existing value and reuses its memory.
+  static Status read_into(ByteView bytes, T& message) {
+    return internal::read_protobuf(bytes, message);
+  }
+
+  /// Like `read()` with a context, but overwrites an existing value and reuses its memory.
   static Status read_into(ByteView bytes, T& message, SerdeContext& context) {
     return internal::read_registry_protobuf(bytes, context, message);
   }
