@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <ranges>
-#include <span>
 #include <unordered_set>
 #include <utility>
 
@@ -10,7 +9,7 @@ namespace weir::internal {
 
 namespace {
 
-// Of an entry of the map beside what it holds.
+// Of a record or a write beside what it holds, with the overhead of allocations.
 constexpr std::size_t kEntryBytes = 48;
 constexpr std::size_t kSkippedMax = 65'536;
 constexpr std::int64_t kFirstStepKey = INT64_MIN / 2;
@@ -19,23 +18,12 @@ NullableBytes view_of(const std::optional<std::string>& bytes) {
   return bytes.has_value() ? NullableBytes(*bytes) : NullableBytes();
 }
 
-// Takes the records from offset 0 to `end` without visiting them, by moving the others instead.
-// Takes nothing if the others may be more.
-PendingEffects::Records take_majority(PendingEffects::Records& records, Offset end) {
-  PendingEffects::Records taken;
-  const auto first = records.lower_bound(Offset(0));
-  if (first == records.end() ||
-      records.rbegin()->first.value() - end.value() >= end.value() - first->first.value()) {
-    return taken;
-  }
-  taken.swap(records);
-  while (taken.begin() != first) {
-    records.insert(records.end(), taken.extract(taken.begin()));
-  }
-  for (auto at = taken.lower_bound(end); at != taken.end();) {
-    records.insert(records.end(), taken.extract(at++));
-  }
-  return taken;
+bool is_step(const PendingEffects::Record& record) {
+  return record.offset < Offset(0);
+}
+
+std::uint64_t bit_of(Offset offset) {
+  return std::uint64_t{1} << (static_cast<std::uint64_t>(offset.value()) % 64);
 }
 
 }  // namespace
@@ -71,28 +59,43 @@ std::size_t RecordEffects::bytes() const {
   return sum;
 }
 
+bool PendingEffects::Offsets::insert(Offset offset) {
+  std::uint64_t& word = words_[offset.value() / 64];
+  return (std::exchange(word, word | bit_of(offset)) & bit_of(offset)) == 0;
+}
+
+bool PendingEffects::Offsets::contains(Offset offset) const {
+  const auto found = words_.find(offset.value() / 64);
+  return found != words_.end() && (found->second & bit_of(offset)) != 0;
+}
+
 void PendingEffects::insert(Offset offset, RecordEffects effects) {
-  RecordEffects& kept = records_.try_emplace(records_.end(), offset)->second;
-  if (kept.sequence != 0) {
-    forget(kept);
+  if (offset >= Offset(0) && !offsets_.insert(offset)) {
+    const auto replaced = std::ranges::find(records_, offset, &Record::offset);
+    forget(replaced->effects);
+    records_.erase(replaced);
   }
-  kept = std::move(effects);
+  RecordEffects& kept = records_.emplace_back(Record{offset, std::move(effects)}).effects;
   kept.sequence = ++sequence_;
   std::size_t total = state_bytes();
   for (StateWrite& write : kept.state) {
     write.is_latest = true;
     total += write.bytes();
     if (const auto [at, is_new] = latest_.try_emplace(write.key, &write); !is_new) {
-      auto node = latest_.extract(at);
-      node.mapped()->is_latest = false;
-      total -= node.mapped()->bytes();
-      node.key() = write.key;
-      node.mapped() = &write;
-      latest_.insert(std::move(node));
+      StateWrite* const earlier = std::exchange(at->second, &write);
+      earlier->is_latest = false;
+      total -= earlier->bytes();
     }
   }
   state_bytes_.store(total, std::memory_order_relaxed);
   set_bytes(bytes() + kept.bytes());
+}
+
+void PendingEffects::keep(Record record) {
+  if (!is_step(record)) {
+    offsets_.insert(record.offset);
+  }
+  records_.push_back(std::move(record));
 }
 
 void PendingEffects::forget(RecordEffects& effects) {
@@ -129,7 +132,7 @@ bool PendingEffects::add(Offset offset, RecordEffects effects) {
 
 bool PendingEffects::add_skipped(Offset offset, RecordEffects effects) {
   const MutexLock lock(mutex_);
-  if (records_.contains(offset) || taken_.contains(offset, effects)) {
+  if (offsets_.contains(offset) || taken_.contains(offset, effects)) {
     return false;
   }
   if (skipped_.size() == kSkippedMax) {
@@ -160,25 +163,33 @@ std::uint64_t PendingEffects::sequence() const {
   return sequence_;
 }
 
-void PendingEffects::take_steps(const CommitReach& reach, Records& taken) {
-  const auto first_record = records_.lower_bound(Offset(0));
-  if (first_record == records_.begin()) {
-    return;
+std::vector<bool> PendingEffects::reached_by(const CommitReach& reach) const {
+  std::vector<bool> reached;
+  reached.reserve(records_.size());
+  bool has_steps = false;
+  for (const Record& record : records_) {
+    has_steps = has_steps || is_step(record);
+    reached.push_back(!is_step(record) && reach.contains(record.offset, record.effects));
+  }
+  if (!has_steps) {
+    return reached;
   }
   std::unordered_map<std::uint64_t, Offset> first_left;  // by lane hash
-  for (auto at = first_record; at != records_.end(); ++at) {
-    first_left.try_emplace(at->second.lane_hash, at->first);
-  }
-  for (auto at = records_.begin(); at != first_record;) {
-    const auto next = std::next(at);
-    const RecordEffects& step = at->second;
-    const auto left = first_left.find(step.lane_hash);
-    const bool is_first = left == first_left.end() || left->second >= step.step_of;
-    if (reach.contains(step.step_of, step) || (is_first && step.sequence <= sealed_)) {
-      taken.insert(records_.extract(at));
+  for (std::size_t i = 0; i < records_.size(); ++i) {
+    if (const Record& record = records_[i]; !reached[i] && !is_step(record)) {
+      Offset& first = first_left.try_emplace(record.effects.lane_hash, record.offset).first->second;
+      first = std::min(first, record.offset);
     }
-    at = next;
   }
+  for (std::size_t i = 0; i < records_.size(); ++i) {
+    if (is_step(records_[i])) {
+      const RecordEffects& step = records_[i].effects;
+      const auto left = first_left.find(step.lane_hash);
+      const bool is_first = left == first_left.end() || left->second >= step.step_of;
+      reached[i] = reach.contains(step.step_of, step) || (is_first && step.sequence <= sealed_);
+    }
+  }
+  return reached;
 }
 
 bool PendingEffects::read(StateWrite& entry) const {
@@ -202,28 +213,38 @@ bool PendingEffects::splits_batch(const CommitReach& reach) const {
 }
 
 PendingEffects::Records PendingEffects::take(CommitReach reach) {
-  const Offset last =
-      reach.ahead.has_value() ? std::max(reach.end, reach.ahead->last()) : reach.end;
   const MutexLock lock(mutex_);
-  Records taken = take_majority(records_, reach.end);
-  for (auto at = records_.lower_bound(Offset(0)); at != records_.end() && at->first <= last;) {
-    const auto next = std::next(at);
-    if (reach.contains(at->first, at->second)) {
-      taken.insert(taken.end(), records_.extract(at));
+  const std::vector<bool> reached = reached_by(reach);
+  Records taken;
+  if (std::ranges::find(reached, true) != reached.end()) {
+    // The records before the first one that is left, usually almost all, stay where they are.
+    taken.swap(records_);
+    offsets_.clear();
+    auto i = static_cast<std::size_t>(std::ranges::find(reached, false) - reached.begin());
+    std::size_t count = i;
+    for (; i < reached.size(); ++i) {
+      if (reached[i]) {
+        taken[count++] = std::move(taken[i]);
+      } else {
+        keep(std::move(taken[i]));
+      }
     }
-    at = next;
+    taken.resize(count);
   }
-  take_steps(reach, taken);
   taken_ = std::move(reach);
   return taken;
 }
 
 void PendingEffects::put_back(Records records) {
   const MutexLock lock(mutex_);
-  records_.merge(records);
-  for (auto& [offset, replaced] : records) {
-    forget(replaced);
+  for (Record& record : records) {
+    if (!is_step(record) && offsets_.contains(record.offset)) {
+      forget(record.effects);
+    } else {
+      keep(std::move(record));
+    }
   }
+  std::ranges::sort(records_, {}, [](const Record& record) { return record.effects.sequence; });
 }
 
 void PendingEffects::settle(Records records) {
@@ -233,25 +254,26 @@ void PendingEffects::settle(Records records) {
   }
 }
 
-std::vector<RecordRef> last_writes(const PendingEffects::Records& records) {
-  // Unordered null sessions share their state, so the order of offsets is not enough.
-  std::vector<std::pair<std::uint64_t, std::span<const StateWrite>>> ordered;
-  ordered.reserve(records.size());
+std::vector<const OutputRecord*> ordered_outputs(const PendingEffects::Records& records) {
+  std::vector<std::pair<Offset, const OutputRecord*>> ordered;
   for (const auto& [offset, effects] : records) {
-    if (!effects.state.empty()) {
-      ordered.emplace_back(effects.sequence, effects.state);
+    for (const OutputRecord& output : effects.outputs) {
+      ordered.emplace_back(offset, &output);
     }
   }
-  const auto sequence = [](const auto& writes) { return writes.first; };
-  if (!std::ranges::is_sorted(ordered, {}, sequence)) {
-    std::ranges::sort(ordered, {}, sequence);
-  }
+  std::ranges::sort(ordered);  // the outputs of one record are in one array
+  const auto outputs = std::views::values(ordered);
+  return {outputs.begin(), outputs.end()};
+}
+
+// Unordered null sessions share their state, so the order of offsets would not be enough.
+std::vector<RecordRef> last_writes(const PendingEffects::Records& records) {
   std::unordered_set<ByteView> known;
   std::vector<RecordRef> changes;
-  for (std::size_t i = ordered.size(); i-- > 0;) {
+  for (std::size_t i = records.size(); i-- > 0;) {
     constexpr std::size_t kAhead = 8;  // other threads wrote them, so they are not in this cache
-    __builtin_prefetch(ordered[i - std::min(i, kAhead)].second.data());
-    for (const StateWrite& write : std::views::reverse(ordered[i].second)) {
+    __builtin_prefetch(records[i - std::min(i, kAhead)].effects.state.data());
+    for (const StateWrite& write : std::views::reverse(records[i].effects.state)) {
       if (known.insert(write.key).second) {
         changes.push_back(write.ref());
       }

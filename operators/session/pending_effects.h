@@ -8,7 +8,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <map>
+#include <deque>
 #include <optional>
 #include <set>
 #include <string>
@@ -76,8 +76,18 @@ struct CommitReach {
 // Bounds:    none of its own; the engine throttles the partition according to is_full().
 class PendingEffects {
  public:
-  // Steps have negative keys, in the order in which they were added.
-  using Records = std::map<Offset, RecordEffects>;
+  struct Record {
+    Offset offset;  // negative for a step, and ascending in the order in which steps were added
+    RecordEffects effects;
+  };
+  // In the order in which they were added. Workers finish records in any order, so a container that
+  // sorts them by offset would cost more than a fast handler.
+  struct Records : std::deque<Record> {
+    // Not copyable, because read() and the result of last_writes() point into the effects.
+    Records() = default;
+    Records(Records&&) = default;
+    Records& operator=(Records&&) = default;
+  };
 
   // Replaces earlier effects of the record. Returns false and adds nothing after add_skipped().
   bool add(Offset offset, RecordEffects effects);
@@ -109,15 +119,30 @@ class PendingEffects {
   std::size_t state_bytes() const { return state_bytes_.load(std::memory_order_relaxed); }
 
  private:
+  // The offsets of records_, as a bit for each.
+  class Offsets {
+   public:
+    // False if it is there already.
+    bool insert(Offset offset);
+    bool contains(Offset offset) const;
+    void clear() { words_.clear(); }
+
+   private:
+    std::unordered_map<std::int64_t, std::uint64_t> words_;
+  };
+
   void insert(Offset offset, RecordEffects effects) WEIR_REQUIRES(mutex_);
+  void keep(Record record) WEIR_REQUIRES(mutex_);
   void forget(RecordEffects& effects) WEIR_REQUIRES(mutex_);
   void set_bytes(std::size_t bytes) WEIR_REQUIRES(mutex_);
-  void take_steps(const CommitReach& reach, Records& taken) WEIR_REQUIRES(mutex_);
+  // For each of records_, whether a transaction with this reach takes it.
+  std::vector<bool> reached_by(const CommitReach& reach) const WEIR_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
   Records records_ WEIR_GUARDED_BY(mutex_);
-  // Keys and values point into records_ or into the result of take().
-  std::unordered_map<ByteView, StateWrite*> latest_ WEIR_GUARDED_BY(mutex_);
+  Offsets offsets_ WEIR_GUARDED_BY(mutex_);
+  // The writes are in records_ or in the result of take().
+  std::unordered_map<std::string, StateWrite*> latest_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t sequence_ WEIR_GUARDED_BY(mutex_) = 0;
   std::uint64_t sealed_ WEIR_GUARDED_BY(mutex_) = 0;
   CommitReach taken_ WEIR_GUARDED_BY(mutex_){kNoOffset, {}};
@@ -127,6 +152,8 @@ class PendingEffects {
   std::atomic<std::size_t> state_bytes_{0};
 };
 
+// The outputs of the steps, and then those of the records by offset. Borrows from `records`.
+std::vector<const OutputRecord*> ordered_outputs(const PendingEffects::Records& records);
 // The last write of each key, in the order of those writes. Borrows from `records`.
 std::vector<RecordRef> last_writes(const PendingEffects::Records& records);
 

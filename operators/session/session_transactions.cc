@@ -173,10 +173,8 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
 }
 
 Status SessionTransactions::send_outputs(const Part& part) {
-  for (const auto& [offset, effects] : part.records) {
-    for (const OutputRecord& output : effects.outputs) {
-      WEIR_TRY(producer_.send(output));
-    }
+  for (const OutputRecord* output : ordered_outputs(part.records)) {
+    WEIR_TRY(producer_.send(*output));
   }
   return {};
 }

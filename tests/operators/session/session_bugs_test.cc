@@ -143,8 +143,11 @@ TEST(SessionBugs, ASkippedRecordThatEndedFirstKeepsItsEffects) {
   pending.add_skipped(Offset(4), letter);
   EXPECT_FALSE(pending.add(Offset(4), handled));
   const auto taken = pending.take({Offset(5), {}});
-  EXPECT_EQ(taken.at(Offset(3)).lane_hash, 1U);
-  EXPECT_EQ(taken.at(Offset(4)).lane_hash, 2U);
+  ASSERT_EQ(taken.size(), 2U);
+  EXPECT_EQ(std::pair(taken[0].offset, taken[0].effects.lane_hash),
+            std::pair(Offset(3), std::uint64_t{1}));
+  EXPECT_EQ(std::pair(taken[1].offset, taken[1].effects.lane_hash),
+            std::pair(Offset(4), std::uint64_t{2}));
   pending.add_skipped(Offset(3), letter);
   EXPECT_TRUE(pending.take({Offset(5), {}}).empty());
 }
