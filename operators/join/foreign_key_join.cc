@@ -58,7 +58,14 @@ class ForeignKeyEnd : public JoinOperator, public SourceEntry {
   virtual Status on_change(const JoinKey& key, const ErasedRecord& change, const Flow& flow) = 0;
   virtual Status on_message(const RecordView& message, const Flow& flow) = 0;
   // Starts loading what the messages after the first of `rest` need into the CPU cache.
-  virtual void prefetch(std::span<const RecordView> /*rest*/) {}
+  // The key of a message is one of the table.
+  virtual void prefetch(std::span<const RecordView> rest) {
+    const state::KeyValueStore* const rows = table_->hashed_store();
+    if (rows != nullptr && rest.size() > kMessagesAhead) {
+      rows->prefetch(state::KeyValueStore::hash(rest[kMessagesAhead].key.view_or_empty()));
+      rows->prefetch_entry(state::KeyValueStore::hash(rest[1].key.view_or_empty()));
+    }
+  }
 
   SinkMark begin_message(NullableBytes key) {
     SinkMark mark{.begin = sink_.bytes().size(), .key_is_null = key.is_null()};
@@ -109,14 +116,6 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     send(after, {is_inner_ && !moves ? kRespondIfPresent : kRespond, hash, key.bytes, partition_},
          flow);
     return {};
-  }
-
-  void prefetch(std::span<const RecordView> rest) override {
-    const state::KeyValueStore* const rows = table_->hashed_store();
-    if (rows != nullptr && rest.size() > kMessagesAhead) {
-      rows->prefetch(state::KeyValueStore::hash(rest[kMessagesAhead].key.view_or_empty()));
-      rows->prefetch_entry(state::KeyValueStore::hash(rest[1].key.view_or_empty()));
-    }
   }
 
   Status on_message(const RecordView& message, const Flow& cause) override {
@@ -240,8 +239,7 @@ class ForeignKeyResponder final : public ForeignKeyEnd {
 
   Status on_change(const JoinKey& key, const ErasedRecord& change, const Flow& flow) override {
     const NullableBytes value = bytes_of(change.value);
-    WEIR_TRY_ASSIGN(const auto rows,
-                    subscriptions_.scan_prefix(subscription_store_key(key.bytes, {})));
+    WEIR_TRY_ASSIGN(const auto rows, subscriptions_.scan_prefix(store_key(key.bytes, {})));
     for (; rows->valid(); rows->next()) {
       WEIR_TRY_ASSIGN(const ForeignKeySubscription subscription, parse_subscription(rows->value()));
       respond(subscription, value, flow.record.timestamp, flow);
@@ -249,24 +247,56 @@ class ForeignKeyResponder final : public ForeignKeyEnd {
     return rows->status();
   }
 
+  void prefetch(std::span<const RecordView> rest) override {
+    ForeignKeyEnd::prefetch(rest);
+    if (rest.size() <= kMessagesAhead) {
+      return;
+    }
+    const RecordView& message = rest[kMessagesAhead];
+    if (const auto ahead = parse_subscription(message.value.view_or_empty()); ahead.ok()) {
+      subscriptions_.prefetch(
+          state::KeyValueStore::hash(store_key(message.key.view_or_empty(), ahead->primary_key)));
+    }
+  }
+
   Status on_message(const RecordView& message, const Flow& flow) override {
     WEIR_TRY_ASSIGN(const ForeignKeySubscription subscription,
                     parse_subscription(message.value.view_or_empty()));
     const SubscriptionAction action = subscription.action;
     const bool deletes = action == kDelete || action == kDeleteAndRespond;
-    TableRow row;
+    state::NullableValue row;
     if (!message.key.is_null()) {
-      JoinKey key{.bytes = message.key.view()};
-      WEIR_TRY(subscriptions_.put(subscription_store_key(key.bytes, subscription.primary_key),
+      WEIR_TRY(subscriptions_.put(store_key(message.key.view(), subscription.primary_key),
                                   deletes ? NullableBytes() : message.value, message.timestamp));
-      WEIR_TRY_ASSIGN(key.object, key_->read(key.bytes));
-      WEIR_TRY_ASSIGN(row, table_->get(key, state::kLatestTime, flow));
+      WEIR_TRY_ASSIGN(row, encoded_row(message.key.view(), flow));
     }
-    if (action != kDelete && (action != kRespondIfPresent || row.value != nullptr)) {
-      respond(subscription, bytes_of(deletes ? nullptr : row.value),
-              std::max(message.timestamp, row.timestamp), flow);
+    if (action != kDelete && (action != kRespondIfPresent || row.has_value())) {
+      respond(subscription,
+              deletes || !row.has_value() ? NullableBytes() : NullableBytes(row->value),
+              std::max(message.timestamp, row.has_value() ? row->timestamp : kNoTimestamp), flow);
     }
     return {};
+  }
+
+  // A stored row goes into the response as it is.
+  Result<state::NullableValue> encoded_row(ByteView key_bytes, const Flow& flow) {
+    if (state::KeyValueStore* const rows = table_->store_of_rows()) {
+      return rows->peek(key_bytes);
+    }
+    JoinKey key{.bytes = key_bytes};
+    WEIR_TRY_ASSIGN(key.object, key_->read(key.bytes));
+    WEIR_TRY_ASSIGN(const TableRow row, table_->get(key, state::kLatestTime, flow));
+    if (row.value == nullptr) {
+      return state::NullableValue();
+    }
+    return state::NullableValue({value_->write(row.value), row.timestamp});
+  }
+
+  // Valid until the next call.
+  ByteView store_key(ByteView foreign_key, ByteView primary_key) {
+    store_key_.clear();
+    append_subscription_store_key(foreign_key, primary_key, store_key_);
+    return store_key_;
   }
 
   NullableBytes bytes_of(const void* value) {
@@ -286,6 +316,7 @@ class ForeignKeyResponder final : public ForeignKeyEnd {
   }
 
   state::KeyValueStore& subscriptions_;
+  std::string store_key_;
 };
 
 struct TopicEnds {

@@ -116,11 +116,9 @@ Result<ForeignKeyResponse> parse_response(ByteView bytes) {
   return response;
 }
 
-std::string subscription_store_key(ByteView foreign_key, ByteView primary_key) {
-  std::string key;
-  append_with_length(foreign_key, key);
-  key.append(primary_key);
-  return key;
+void append_subscription_store_key(ByteView foreign_key, ByteView primary_key, std::string& out) {
+  append_with_length(foreign_key, out);
+  out.append(primary_key);
 }
 
 }  // namespace weir::internal

@@ -46,6 +46,6 @@ inline constexpr ByteView kEmptyForeignValueHeader = "__weir.join.empty";
 inline constexpr ByteView kRepairHeader = "__weir.join.repair";
 
 // With an empty `primary_key`, the prefix of all subscriptions to `foreign_key`.
-std::string subscription_store_key(ByteView foreign_key, ByteView primary_key);
+void append_subscription_store_key(ByteView foreign_key, ByteView primary_key, std::string& out);
 
 }  // namespace weir::internal

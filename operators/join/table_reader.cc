@@ -71,6 +71,7 @@ class StoredTableReader final : public TableReader {
       return nullptr;
     }
   }
+  state::KeyValueStore* store_of_rows() override { return hashed_store(); }
 
  private:
   Store store_;

@@ -23,6 +23,8 @@ class TableReader {
   virtual Result<TableRow> get(const JoinKey& key, Timestamp as_of, const Flow& flow) = 0;
   // The store that get() probes with the key's bytes, for prefetching; null if there is none.
   virtual state::KeyValueStore* hashed_store() { return nullptr; }
+  // That store, if its values are the rows themselves; otherwise null.
+  virtual state::KeyValueStore* store_of_rows() { return nullptr; }
 };
 
 // The factory of an Operator::kTableJoin.

@@ -80,9 +80,9 @@ std::optional<Json> join_bytes(const BytesRow& row) {
     internal::append_response({hash_of(input), value ? NullableBytes(*value) : NullableBytes()},
                               out);
   } else if (row.what.starts_with("fk subscription store key")) {
-    out = internal::subscription_store_key(input.at(0).get<Text>(), input.at(1).get<Text>());
+    internal::append_subscription_store_key(input.at(0).get<Text>(), input.at(1).get<Text>(), out);
   } else if (row.what.starts_with("fk subscription store prefix")) {
-    out = internal::subscription_store_key(input.get<Text>(), {});
+    internal::append_subscription_store_key(input.get<Text>(), {}, out);
   } else if (row.what.starts_with("murmur3")) {
     const internal::RowHash hash = internal::hash_row(input.get<Text>());
     out.assign(hash.begin(), hash.end());
