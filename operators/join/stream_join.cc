@@ -1,5 +1,6 @@
 #include "operators/join/stream_join.h"
 
+#include "operators/join/row_encoder.h"
 #include "operators/join/unmatched_records.h"
 #include "operators/task/release_pauses.h"
 
@@ -43,6 +44,7 @@ class WindowedJoin : public JoinOperator {
         time_(wiring.operator_time(spec.window_stores[kLeftSide])),
         key_(spec.left.key()),
         values_{spec.right.value(), spec.left.value()},
+        encoders_{RowEncoder(*values_[0], wiring.task()), RowEncoder(*values_[1], wiring.task())},
         results_(spec.output, slot, wiring),
         windows_{state::WindowByteStore(wiring.store(spec.window_stores[0]).store()),
                  state::WindowByteStore(wiring.store(spec.window_stores[1]).store())} {
@@ -104,6 +106,7 @@ class WindowedJoin : public JoinOperator {
   Timestamp& time_;
   std::unique_ptr<ErasedSerde> key_;
   std::array<std::unique_ptr<ErasedSerde>, 2> values_;
+  std::array<RowEncoder, 2> encoders_;
 
   void retain_rows() const {
     for (const state::WindowByteStore& rows : windows_) {
@@ -117,6 +120,7 @@ class WindowedJoin : public JoinOperator {
         site_.task.refuses_time(flow, spec_.window_stores[record.side])) {
       return {};
     }
+    windows_[record.side].prefetch_put(record.key.bytes, flow.record.timestamp);
     WEIR_TRY(join(record, flow));
     retain_rows();
     if (record.key.object == nullptr) {
@@ -124,7 +128,7 @@ class WindowedJoin : public JoinOperator {
     }
     NullableBytes value;
     if (record.value != nullptr) {
-      value = values_[record.side]->write(record.value);
+      value = encoders_[record.side].encode(record.value);
     }
     const Timestamp timestamp = flow.record.timestamp;
     WEIR_TRY_ASSIGN(const bool is_stored,
@@ -255,7 +259,7 @@ class TwoStreamJoin final : public WindowedJoin {
     if (unmatched_.has_value() && record.key.object != nullptr &&
         window_end(record.side, timestamp) >= time_) {
       return unmatched_->add({timestamp, record.side, record.key.bytes},
-                             values_[record.side]->write(record.value));
+                             encoders_[record.side].encode(record.value));
     }
     finish_release();
     emit(record, nullptr, timestamp, flow);

@@ -189,6 +189,9 @@ void KeyValueStore::promote_entries() {
     const internal::FairMutex::Lock latch(latch_);
     for (const std::size_t end = std::min(scope_.size(), i + kPromoteSlice); i < end; ++i) {
       prefetch_behind(scope_, i);
+      if (key_index_ != nullptr) {
+        key_index_->prefetch_deletion_behind(scope_, i);
+      }
       promote_entry(*scope_[i]);
       has_dead = has_dead || scope_[i]->committed_size == Entry::kNull;
     }

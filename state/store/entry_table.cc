@@ -166,34 +166,55 @@ void EntryTable::compact(const std::function<void(Entry&)>& before_move,
   std::vector<std::uint32_t>().swap(free_);
 }
 
+void* EntryTable::allocate(RowArena& segments, std::size_t size, std::size_t footprint) {
+  if (!has_segments_) {
+    void* const memory = ::operator new(size);
+    heap_bytes_ += footprint;
+    return memory;
+  }
+  const std::size_t before = segments.bytes();
+  void* const memory = segments.allocate(size);
+  heap_bytes_ += segments.bytes() - before;
+  return memory;
+}
+
+void EntryTable::deallocate(RowArena& segments, const void* memory, std::size_t footprint) {
+  if (!has_segments_) {
+    heap_bytes_ -= footprint;
+    ::operator delete(const_cast<void*>(memory));
+    return;
+  }
+  const std::size_t before = segments.bytes();
+  segments.free(memory);
+  heap_bytes_ -= before - segments.bytes();
+}
+
 void EntryTable::set_key(Entry& entry, ByteView key) {
   if (key.size() <= Entry::kInlineKey) {
     key.copy(entry.key, Entry::kInlineKey);
     entry.key_size = static_cast<std::uint8_t>(key.size());
     return;
   }
-  char* bytes = static_cast<char*>(::operator new(key.size()));
+  char* bytes = static_cast<char*>(
+      allocate(key_segments_, key.size(), key.size() + Entry::kAllocationOverhead));
   key.copy(bytes, key.size());
   const auto size = static_cast<std::uint32_t>(key.size());
   std::memcpy(entry.key, &bytes, sizeof(bytes));
   std::memcpy(entry.key + sizeof(bytes), &size, sizeof(size));
   entry.key_size = Entry::kHeapKey;
-  heap_bytes_ += entry.key_footprint();
 }
 
 void EntryTable::free_heap(Entry& entry) {
   free_value(entry.committed, entry.committed_size);
   free_value(entry.open, entry.open_size);
   if (entry.key_size == Entry::kHeapKey) {
-    heap_bytes_ -= entry.key_footprint();
-    ::operator delete(const_cast<char*>(entry.heap_key().data()));
+    deallocate(key_segments_, entry.heap_key().data(), entry.key_footprint());
   }
 }
 
 void EntryTable::free_value(Entry::Value& slot, std::uint8_t& size) {
   if (size == Entry::kHeap) {
-    heap_bytes_ -= Entry::heap_footprint(slot, size);
-    ::operator delete(const_cast<Entry::HeapValue*>(Entry::heap_value(slot)));
+    deallocate(value_segments_, Entry::heap_value(slot), Entry::heap_footprint(slot, size));
   }
   size = Entry::kNull;
 }
@@ -223,13 +244,13 @@ void EntryTable::set_value(Entry::Value& slot, std::uint8_t& size, NullableBytes
     }
   }
   const auto capacity = static_cast<std::uint32_t>((bytes.size() + 7U) & ~std::size_t{7});
-  auto* heap = new (::operator new(sizeof(Entry::HeapValue) + capacity))
+  const std::size_t heap_size = sizeof(Entry::HeapValue) + capacity;
+  auto* heap = new (allocate(value_segments_, heap_size, heap_size + Entry::kAllocationOverhead))
       Entry::HeapValue{static_cast<std::uint32_t>(bytes.size()), capacity};
   std::memcpy(heap + 1, bytes.data(), bytes.size());
   free_value(slot, size);
   std::memcpy(slot.bytes, &heap, sizeof(heap));
   size = Entry::kHeap;
-  heap_bytes_ += Entry::heap_footprint(slot, size);
 }
 
 }  // namespace weir::state::internal

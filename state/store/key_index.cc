@@ -10,6 +10,7 @@
 #include <array>
 #include <cstring>
 #include <iterator>
+#include <optional>
 #include <vector>
 
 namespace weir::state {
@@ -36,6 +37,7 @@ class KeyIndex::Page {
         store_(index.store_),
         buffer_(buffer.assign(key)),
         key_size_(key.size()),
+        hash_(KeyValueStore::hash(key)),
         view_(view),
         reverse_(range.reverse),
         first_(range.from, index.position_of({.start = kEarliestTime}).second),
@@ -43,9 +45,13 @@ class KeyIndex::Page {
         limit_(range.reverse ? 1 : 16) {}
 
   Status fill() {
-    const internal::FairMutex::Lock latch(store_.latch_);
+    // Only the store's own thread changes the rows.
+    std::optional<internal::FairMutex::Lock> latch;
+    if (view_ == ReadView::kCommitted) {
+      latch.emplace(store_.latch_);
+    }
     WEIR_TRY(open_stored());
-    const Key* const found = index_.find(key(), KeyValueStore::hash(key()));
+    const Key* const found = index_.find(key(), hash_);
     if (found != nullptr && found->rows == nullptr) {
       const std::array only{std::pair(index_.position_in(*found->any), found->any)};
       if (only[0].first >= first_ && only[0].first <= last_) {
@@ -115,8 +121,7 @@ class KeyIndex::Page {
 
   Status open_stored() {
     stored_.reset();
-    if (store_.may_be_checkpointed() &&
-        store_.may_be_cold({KeyValueStore::hash(key()), first_.first})) {
+    if (store_.may_be_checkpointed() && store_.may_be_cold({hash_, first_.first})) {
       const auto bound = [&](const Position& position) {
         return IndexedCheckpoint::index_key(index_.kind_, index_.row_at(key(), position));
       };
@@ -179,6 +184,7 @@ class KeyIndex::Page {
   KeyValueStore& store_;
   std::string& buffer_;
   const std::size_t key_size_;
+  const std::uint64_t hash_;
   const ReadView view_;
   const bool reverse_;
   Position first_;
@@ -199,9 +205,14 @@ KeyIndex::Position KeyIndex::position_in(const Entry& entry) const {
 }
 
 KeyIndex::Key* KeyIndex::find(ByteView key, std::uint64_t hash) {
-  return keys_.find(hash, [&](const Key& known) {
-    return KeyValueStore::key(*known.any).substr(row_prefix_size(kind_)) == key;
-  });
+  return keys_.find(hash, [&](const Key& known) { return record_key(*known.any) == key; });
+}
+
+void KeyIndex::prefetch_deletion_behind(const std::vector<Entry*>& scope, std::size_t i) const {
+  constexpr std::size_t kAhead = 4;  // the entry itself is prefetched before that
+  if (i + kAhead < scope.size() && scope[i + kAhead]->open_size == Entry::kNull) {
+    prefetch(*scope[i + kAhead]);
+  }
 }
 
 TimedRow KeyIndex::row_at(ByteView key, const Position& position) const {
@@ -226,9 +237,8 @@ void KeyIndex::update(Entry& entry) {
     remove(entry);
     return;
   }
-  const TimedRow row = parse_row_key(kind_, KeyValueStore::key(entry));
-  const std::uint64_t hash = KeyValueStore::hash(row.key);
-  if (Key* const found = find(row.key, hash); found == nullptr) {
+  const std::uint64_t hash = KeyValueStore::hash(record_key(entry));
+  if (Key* const found = find(record_key(entry), hash); found == nullptr) {
     keys_.insert(hash, {.any = &entry});
     bytes_ += kIndexBytesPerKey;
   } else {
@@ -236,18 +246,20 @@ void KeyIndex::update(Entry& entry) {
       found->rows = std::make_unique<Rows>(Rows{{position_in(*found->any), found->any}});
       bytes_ += kIndexBytesPerMap + kIndexBytesPerRow;
     }
-    found->rows->emplace_hint(found->rows->end(), position_of(row), &entry);
+    found->rows->emplace_hint(found->rows->end(), position_in(entry), &entry);
     bytes_ += kIndexBytesPerRow;
   }
   entry.flags |= Entry::kIndexed;
 }
 
 void KeyIndex::remove(Entry& entry) {
-  const TimedRow row = parse_row_key(kind_, KeyValueStore::key(entry));
-  Key* const found = find(row.key, KeyValueStore::hash(row.key));
+  const ByteView key = record_key(entry);
+  Key* const found = keys_.find(KeyValueStore::hash(key), [&](const Key& known) {
+    return known.any == &entry || record_key(*known.any) == key;
+  });
   WEIR_ASSERT(found != nullptr);
   if (found->rows != nullptr) {
-    found->rows->erase(position_of(row));
+    found->rows->erase(position_in(entry));
     bytes_ -= kIndexBytesPerRow + (found->rows->empty() ? kIndexBytesPerMap : 0);
   }
   if (found->rows == nullptr || found->rows->empty()) {

@@ -3,18 +3,21 @@
 #include "state/store/tagged_table.h"
 
 #include <weir/state/key_value_store.h>
+#include <weir/state/row_key.h>
 
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::state {
 
 // Finds the rows of one record key in a timed store. It lists the resident entries that have a
 // committed or an uncommitted value; the other rows are found through the IndexedCheckpoint.
 //
-// Threading: fetch() takes the store's latch; the other functions require it.
+// Threading: fetch() takes the store's latch for the committed view, and the functions that change
+//            the index require it.
 // Bounds:    counts toward KeyValueStore::bytes_used().
 class KeyIndex {
  public:
@@ -35,6 +38,12 @@ class KeyIndex {
   void remove(Entry& entry);
   void clear();
 
+  // Start to load what an update() or remove() of this record key or entry reads.
+  void prefetch(ByteView key) const { keys_.prefetch(KeyValueStore::hash(key)); }
+  void prefetch(const Entry& entry) const { prefetch(record_key(entry)); }
+  // Called with each i in turn: does so for an entry that comes some turns later, if it is deleted.
+  void prefetch_deletion_behind(const std::vector<Entry*>& scope, std::size_t i) const;
+
   // Copies rows into `buffer` a page at a time and visits them without the latch.
   Status fetch(ByteView key, const TimeRange& range, ReadView view, std::string& buffer,
                const RowVisitor& visit);
@@ -49,6 +58,7 @@ class KeyIndex {
     std::unique_ptr<Rows> rows = {};  // all of them; null until there is a second one
   };
 
+  ByteView record_key(const Entry& entry) const { return entry.key_view().substr(prefix_size_); }
   Key* find(ByteView key, std::uint64_t hash);
   Position position_in(const Entry& entry) const;
   Position position_of(const TimedRow& row) const;
@@ -56,6 +66,7 @@ class KeyIndex {
 
   KeyValueStore& store_;
   const StoreKind kind_;
+  const std::size_t prefix_size_ = row_prefix_size(kind_);
   TaggedTable<Key> keys_;
   std::size_t bytes_ = 0;
 };

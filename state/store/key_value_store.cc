@@ -31,6 +31,7 @@ NullableBytes stored_view(const std::optional<std::string>& stored) {
 KeyValueStore::KeyValueStore(const StoreOptions& options, CheckpointStore* checkpoints,
                              Executor* background, const Clock& clock)
     : options_(options),
+      table_(options.schema.kind == StoreKind::kWindowWithDuplicates),
       cold_(std::make_unique<ColdRows>()),
       index_(std::make_unique<OrderedIndex>()),
       codec_(std::make_unique<RowCodec>(options.schema.kind)),
@@ -236,12 +237,22 @@ void KeyValueStore::reclaim_deleted() {
   deletes_ = 0;
   checkpointer_->forget_unstored_deletes();
   const internal::FairMutex::Lock latch(latch_);
+  const auto is_unused = [](const Entry& entry) {
+    return (entry.flags & (Entry::kLive | Entry::kPending)) == Entry::kLive &&
+           entry.committed_size == Entry::kNull &&
+           entry.dirty.load(std::memory_order_relaxed) == Entry::kClean;
+  };
   // In descending order, so that the free list returns adjacent entries in ascending order.
   for (std::uint32_t index = table_.end_index(); index-- > 0;) {
-    const Entry& entry = *table_.at(index);
-    if ((entry.flags & (Entry::kLive | Entry::kPending)) == Entry::kLive &&
-        entry.committed_size == Entry::kNull &&
-        entry.dirty.load(std::memory_order_relaxed) == Entry::kClean) {
+    if (constexpr std::uint32_t kAhead = 12;
+        index >= kAhead && is_unused(*table_.at(index - kAhead))) {
+      const Entry& ahead = *table_.at(index - kAhead);
+      table_.prefetch_slot(ahead);
+      if ((ahead.flags & Entry::kIndexed) != 0) {
+        key_index_->prefetch(ahead);
+      }
+    }
+    if (is_unused(*table_.at(index))) {
       release(index);
     }
   }

@@ -14,10 +14,16 @@ namespace weir::state {
 template <class Item>
 class TaggedTable {
  public:
+  void prefetch(std::uint64_t hash) const {
+    __builtin_prefetch(&tags_[wrap(tag_of(hash))], 1);
+    __builtin_prefetch(&items_[wrap(tag_of(hash))], 1);
+  }
+
   // Null if no item with this hash `matches`.
   template <class Matches>
   Item* find(std::uint64_t hash, const Matches& matches) {
     const std::uint32_t tag = tag_of(hash);
+    __builtin_prefetch(&items_[wrap(tag)]);
     for (std::size_t i = wrap(tag); tags_[i] != kFree; i = wrap(i + 1)) {
       if (tags_[i] == tag && matches(items_[i])) {
         return &items_[i];

@@ -134,6 +134,13 @@ Result<TimedStore::Entry*> TimedStore::entry_of(const TimedRow& row) {
   return store_->find_or_load(row_key_, KeyValueStore::hash(row_key_));
 }
 
+void TimedStore::prefetch(const TimedRow& row) {
+  store_->key_index_->prefetch(row.key);
+  row_key_.clear();
+  append_row_key(schema().kind, row, row_key_);
+  store_->prefetch(KeyValueStore::hash(row_key_));
+}
+
 Result<NullableValue> TimedStore::value_of(const TimedRow& row) {
   if (row.time < kEarliestTime) {
     return NullableValue();
@@ -168,6 +175,10 @@ Result<bool> WindowByteStore::put(ByteView key, Timestamp start, NullableBytes v
   WEIR_TRY(put(entry, value, timestamp));
   rows().set_changelog_headers(entry, headers);
   return true;
+}
+
+void WindowByteStore::prefetch_put(ByteView key, Timestamp start) {
+  prefetch({.key = key, .time = start, .sequence = retention().sequence().last + 1});
 }
 
 // After a restart or a wraparound, the counter alone could overwrite or reorder duplicates.

@@ -3,6 +3,7 @@
 
 #include <weir/operators/testing/topology_test_driver.h>
 #include <weir/runtime/murmur2.h>
+#include <weir/state/json_serde.h>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,6 +13,13 @@
 
 // What the recordings of Kafka Streams cannot show: partitions, races, errors and restarts.
 namespace weir::test::join_test {
+
+struct Parcel {
+  std::string name;
+  std::int64_t grams = 0;
+};
+WEIR_JSON(Parcel, name, grams)
+
 namespace {
 
 using std::chrono::milliseconds;
@@ -110,6 +118,49 @@ TEST_F(Joins, RepartitionsAStreamToTheCountOfTheTable) {
   EXPECT_THAT(results(), UnorderedElementsAre("b=b1+B", "a=b1+A"));
   EXPECT_EQ(world_.partitions("app-rekeyed-repartition"), 3);
   EXPECT_EQ(world_.partitions("app-explicit-repartition"), 3);
+}
+
+class StoredJoinRows : public Joins {
+ protected:
+  auto parcels() { return builder_.from(Topic<Text, Parcel>{"left"}); }
+  // Returns what the join stores for the record, which must find its partner after a restart.
+  Text stored_for(const auto& left, const char* record) {
+    create_topics();
+    const auto label = [](const Parcel& parcel, const Text& right) {
+      return parcel.name + "+" + right;
+    };
+    left.join(builder_.from(kRight), kWindows, label, {"j"}).to(kOut);
+    for (const char* key : {"sampled", "a"}) {
+      send("left", key, record);
+    }
+    EXPECT_TRUE(succeeds(start()));
+    EXPECT_THAT(results(), ElementsAre());
+    EXPECT_TRUE(succeeds(start()));
+    send("right", "a", "r");
+    EXPECT_THAT(results(), ElementsAre("a=tea+r"));
+    const auto rows = world_.memory.records({"app-j-this-join-store-changelog", PartitionId(0)});
+    EXPECT_EQ(rows.size(), 2U);
+    EXPECT_EQ(rows.at(0).value, rows.at(1).value);
+    return rows.at(1).value.value_or("deleted");
+  }
+};
+
+TEST_F(StoredJoinRows, AnUnchangedValueKeepsItsBytes) {
+  EXPECT_EQ(stored_for(parcels(), R"({"name": "tea", "grams": 5})"),
+            R"({"name": "tea", "grams": 5})");
+}
+
+TEST_F(StoredJoinRows, AWideRecordIsReducedToTheMembersOfItsType) {
+  EXPECT_EQ(stored_for(parcels(), R"({"name":"tea","grams":5,"note":"keep it dry"})"),
+            R"({"grams":5,"name":"tea"})");
+}
+
+TEST_F(StoredJoinRows, AChangedValueIsEncoded) {
+  const auto doubled = parcels().map_values([](Parcel parcel) {
+    parcel.grams *= 2;
+    return parcel;
+  });
+  EXPECT_EQ(stored_for(doubled, R"({"name":"tea","grams":4})"), R"({"grams":8,"name":"tea"})");
 }
 
 TEST_F(Joins, RepartitionsTwoStreamsToTheLargerCount) {

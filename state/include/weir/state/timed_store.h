@@ -73,6 +73,8 @@ class TimedStore {
   Retention& retention() const { return *store_->retention_; }
   // Finds or creates the entry with the key, time, start and sequence of `row`.
   Result<Entry*> entry_of(const TimedRow& row);
+  // Starts to load what entry_of() and put() read for a new row.
+  void prefetch(const TimedRow& row);
   // Reads it without creating it.
   Result<NullableValue> value_of(const TimedRow& row);
 
@@ -118,6 +120,8 @@ class WindowByteStore : public TimedStore {
   // Returns false, without writing, unless accepts(start). `headers` go to the changelog only.
   Result<bool> put(ByteView key, Timestamp start, NullableBytes value, Timestamp timestamp,
                    HeadersView headers = {});
+  // kWindowWithDuplicates: starts to load what the next put() reads, if it has this key and start.
+  void prefetch_put(ByteView key, Timestamp start);
 
  private:
   Result<std::uint32_t> next_sequence(ByteView key, Timestamp start);

@@ -19,6 +19,8 @@ class ErasedSerde {
   // The object and the bytes are valid until the next call of the same function.
   virtual Result<const void*> read(ByteView bytes) = 0;
   virtual ByteView write(const void* object) = 0;
+  // As in SourceValue.
+  virtual const void* type() const = 0;
   // For a user's topic.
   virtual bool has_context() const = 0;
   virtual Result<const void*> read(ByteView bytes, SerdeContext* context) = 0;
@@ -33,6 +35,7 @@ class ErasedSerdeOf final : public ErasedSerde {
     WEIR_TRY(reread_field(bytes, object_, context));
     return static_cast<const void*>(&*object_);
   }
+  const void* type() const override { return &kTypeTag<T>; }
   bool has_context() const override { return ContextSerdeable<T>; }
   ByteView write(const void* object) override {
     bytes_.clear();

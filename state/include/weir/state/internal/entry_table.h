@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/state/internal/row_arena.h>
 #include <weir/state/internal/store_entry.h>
 #include <weir/state/table_memory.h>
 
@@ -20,7 +21,9 @@ class EntryTable {
  public:
   using Entry = StoreEntry;
 
-  EntryTable() { clear(); }
+  // With `has_segments`, long keys and values are in segments instead of single allocations. That
+  // suits rows that are written once and deleted in about the same order.
+  explicit EntryTable(bool has_segments = false) : has_segments_(has_segments) { clear(); }
   ~EntryTable() { free_all(); }
   EntryTable(const EntryTable&) = delete;
   EntryTable& operator=(const EntryTable&) = delete;
@@ -100,6 +103,9 @@ class EntryTable {
   void resize_slots(std::size_t count);
   void place(std::uint32_t tag, std::uint32_t index);
   void unplace(std::uint32_t tag, std::uint32_t index);
+  // `footprint` is the memory of a single allocation.
+  void* allocate(RowArena& segments, std::size_t size, std::size_t footprint);
+  void deallocate(RowArena& segments, const void* memory, std::size_t footprint);
   void set_key(Entry& entry, ByteView key);
   void free_heap(Entry& entry);
   void free_all();
@@ -112,6 +118,10 @@ class EntryTable {
   std::vector<std::uint32_t> free_;
   std::size_t size_ = 0;
   std::size_t heap_bytes_ = 0;
+  const bool has_segments_;
+  // Apart, because the key of a deleted row may have to wait for a checkpoint.
+  RowArena key_segments_;
+  RowArena value_segments_;
 };
 
 }  // namespace weir::state::internal
