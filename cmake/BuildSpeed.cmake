@@ -69,7 +69,7 @@ set(weir_unused_by_demo
   "^log/(inspect|backup)/" "^log/client/embedded/(log_erasure|log_repair|bucket_takeover)"
   "^log/format/protocol/(frame|requests|backup_messages)"
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http/|lane/|io/shell_command)"
-  "^state/serde/(field_codec|json_(digits|kept_numbers|labels|layout|reader|scan|writer)|(list|protobuf)_serde|packed_)"
+  "^state/serde/(field_codec|json_(kept_numbers|labels|layout|reader|scan|writer)|(list|protobuf)_serde|packed_)"
   "^operators/(calendar|changes|join|window|session)/" "^operators/task/lane_clock"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
   "^operators/app/(handovers|packed_inputs|renamed_topics|replay_plan|service_plan)" "^operators/plan/user_topics")

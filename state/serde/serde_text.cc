@@ -1,3 +1,4 @@
+#include "state/serde/json_canonical.h"
 #include "state/serde/json_parser.h"
 #include "state/serde/protobuf_text.h"
 
@@ -336,7 +337,13 @@ const TypeLayout& parsed_layout(std::string_view layout) {
 }  // namespace
 
 std::string value_json(std::string_view layout, ByteView bytes) {
-  return layout == "string" ? json_bytes(bytes) : render_json(parsed_layout(layout), bytes);
+  if (layout == "string") {
+    return json_bytes(bytes);
+  }
+  const bool is_json = layout == "json" || layout.starts_with("json<");
+  return is_json && weir::internal::is_canonical_json(bytes)
+             ? std::string(bytes)
+             : render_json(parsed_layout(layout), bytes);
 }
 
 std::string key_excerpt(std::string_view layout, NullableBytes key) {
