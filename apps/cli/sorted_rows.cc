@@ -205,6 +205,12 @@ void SortedRows::sort_buffer() {
                ? a.prefix <=> b.prefix
                : EncodedRow{&buffer_[a.start]}.key() <=> EncodedRow{&buffer_[b.start]}.key();
   };
+  const auto is_unordered = [&](const Entry& a, const Entry& b) {
+    return std::is_gteq(compare(a, b));
+  };
+  if (std::ranges::adjacent_find(entries_, is_unordered) == entries_.end()) {
+    return;
+  }
   std::ranges::sort(entries_, [&](const Entry& a, const Entry& b) {
     const std::strong_ordering order = compare(a, b);
     return std::is_neq(order) ? std::is_lt(order) : a.start > b.start;
@@ -273,6 +279,12 @@ Status SortedRows::drain(const Visitor& visit) {
     if (!visit(EncodedRow{rows.sorted_row(i)}.value())) {
       break;
     }
+  }
+  // A caller that sorts many small groups allocates only once.
+  if (rows.buffer_.size() <= kRunWriteBytes && entries_.empty()) {
+    rows.buffer_.clear();
+    rows.entries_.clear();
+    *this = std::move(rows);
   }
   return {};
 }

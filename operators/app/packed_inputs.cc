@@ -8,23 +8,33 @@
 namespace weir::internal {
 namespace {
 
-// Lanes have their own reader, and a repartition passes an unchanged value on as it was read.
-// NOLINTNEXTLINE(misc-no-recursion): a plan has no cycle.
-bool passes_text_on(const Plan& plan, const PlanNode& node) {
-  return std::ranges::any_of(node.children, [&](NodeId id) {
-    const PlanNode& child = plan.nodes[id];
-    return child.kind == NodeKind::kLanes || child.is_internal ||
-           (child.stores.empty() && passes_text_on(plan, child));
-  });
-}
-
 // Directly behind a source, a table takes the bytes of its rows.
 bool may_store_text(const Plan& plan, const PlanNode& source) {
   return std::ranges::any_of(source.children, [&](NodeId id) {
     const std::vector<std::string>& stores = plan.nodes[id].stores;
-    return !stores.empty() && plan.store(stores.front()).layout.value == source.layout.value &&
-           plan.nodes[id].join_inputs.empty();
+    return !stores.empty() && plan.nodes[id].join_inputs.empty() &&
+           (plan.nodes[id].op == Operator::kTable ||
+            plan.store(stores.front()).layout.value == source.layout.value);
   });
+}
+
+// Lanes have their own reader, and a repartition passes an unchanged value on as it was read.
+// NOLINTNEXTLINE(misc-no-recursion): a plan has no cycle.
+bool needs_text(const Plan& plan, const PlanNode& node) {
+  if (node.kind == NodeKind::kLanes ||
+      (node.kind == NodeKind::kSource && may_store_text(plan, node))) {
+    return true;
+  }
+  if (node.kind == NodeKind::kSink && node.is_internal) {
+    return std::ranges::any_of(plan.nodes, [&](const PlanNode& reader) {
+      return reader.kind == NodeKind::kSource &&
+             std::ranges::find_first_of(reader.topics, node.topics) != reader.topics.end() &&
+             needs_text(plan, reader);
+    });
+  }
+  return node.stores.empty() && std::ranges::any_of(node.children, [&](NodeId id) {
+           return needs_text(plan, plan.nodes[id]);
+         });
 }
 
 // As RecordProbe. Each copy has a row of its own.
@@ -38,7 +48,7 @@ class PackedProbe {
     if (row_.use_count() != 1) {
       row_.reset(type_.create(), type_.destroy);
     }
-    unpack_row(record.value.view(), *type_.shape, row_.get());
+    unpack_row(record.value.view(), *type_.shape, type_.row_in(row_.get()));
     try {
       return time_ ? time_.time_of(nullptr, row_.get(), {}) : ExactTime{record.timestamp};
     } catch (...) {
@@ -67,7 +77,7 @@ Topology with_packed_rows(const Topology& topology, const std::string& input) {
   PlanNode& source = *std::ranges::find_if(plan->nodes, uses_input);
   if (source.topics.size() != 1 || source.input.row_type.shape == nullptr ||
       !can_pack(*source.input.row_type.shape) || source.factory->timestamp_extractor().takes_key ||
-      passes_text_on(*plan, source) || may_store_text(*plan, source)) {
+      needs_text(*plan, source)) {
     return topology;
   }
   source.input.has_packed_rows = true;

@@ -44,7 +44,7 @@ struct PlanStore {
 struct InputFields {
   // How the records of a user's topic are read outside a task.
   RecordProbe probe;
-  RowType row_type = {};            // of a stream
+  RowType row_type = {};
   bool has_packed_rows = false;     // see with_packed_rows()
   bool has_context_keys = false;    // see SourceDeclaration
   bool loads_first = false;         // kLoadFirst

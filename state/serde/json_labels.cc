@@ -45,6 +45,8 @@ const JsonWrittenLabel* make_written_labels(const JsonShape& shape, void* object
 
 JsonReadLabel::JsonReadLabel(std::string_view text, const JsonTarget& target, std::uint64_t missing)
     : target_(target), text_(text), missing_(missing) {
+  const std::size_t name_at = text.find('"') + 1;
+  name_ = std::string_view(text_).substr(name_at, text.rfind('"') - name_at);
   const std::size_t covered = std::min(text.size(), sizeof(Word));
   tail_at_ = text.size() - covered;
   std::memcpy(&head_, text.data(), covered);
@@ -70,6 +72,7 @@ void JsonReadLabel::learn(const JsonShape& shape, JsonReadLabel* previous, std::
       member == nullptr ? 0 : std::uint64_t{1} << (member - shape.members.data());
   std::unique_ptr<JsonReadLabel> label(new JsonReadLabel(text, JsonTarget::of(member, object),
                                                          missing_after(previous, shape) & ~named));
+  label->has_unknown_ = member == nullptr || has_unknown_after(previous);
   if (JsonReadLabel* none = nullptr; link->compare_exchange_strong(none, label.get())) {
     [[maybe_unused]] const JsonReadLabel* const linked = label.release();
     labels.read_count.fetch_add(1, std::memory_order_relaxed);

@@ -92,7 +92,13 @@ class JsonReadLabel {
     return label != nullptr ? label->missing_ : (std::uint64_t{1} << shape.members.size()) - 1;
   }
 
+  // Whether a label up to `label`, which may be null, names no member of the type.
+  static bool has_unknown_after(const JsonReadLabel* label) {
+    return label != nullptr && label->has_unknown_;
+  }
+
   std::size_t size() const { return text_.size(); }
+  std::string_view name() const { return name_; }
   const JsonTarget& target() const { return target_; }
   const Link& next() const { return next_; }
 
@@ -123,8 +129,10 @@ class JsonReadLabel {
   Link next_ = nullptr;
   JsonTarget target_;
   std::string text_;
+  std::string_view name_;  // within the text
   Link alternative_ = nullptr;
   std::uint64_t missing_ = 0;
+  bool has_unknown_ = false;
 };
 
 }  // namespace weir::internal

@@ -120,6 +120,14 @@ class JsonScanner {
     const char* const last = begin_ == end_ ? nullptr : read(skip_space(begin_), shape, value);
     return last != nullptr && skip_space(last) == end_;
   }
+  [[gnu::always_inline]] bool read_row(const JsonShape& shape, void* row, WantedMember& wanted) {
+    wanted.json = {};
+    if (wanted.name.empty() || shape.kind != Kind::kObject) {
+      return read_document(shape, row);
+    }
+    const char* const last = read_members(skip_space(begin_), shape, row, &wanted);
+    return last != nullptr && skip_space(last) == end_;
+  }
 
   [[gnu::always_inline]] const char* read(const char* at, const JsonShape& shape, void* value) {
     if (shape.kind == Kind::kInteger) {
@@ -377,7 +385,7 @@ class JsonScanner {
   [[gnu::noinline]] const char* read_other(const char* at, const JsonShape& shape, void* value) {
     switch (shape.kind) {
       case Kind::kObject:
-        return read_members(at, shape, value);
+        return read_members(at, shape, value, nullptr);
       case Kind::kOptional:
         if (is_at(at, 'n')) {
           shape.clear(value);
@@ -471,9 +479,16 @@ class JsonScanner {
     return read_placed(at, member.shape(), member.locate(object));
   }
 
-  // Follows the labels of earlier documents as far as they match.
+  static void offer(WantedMember* wanted, std::string_view name, std::string_view json) {
+    if (wanted != nullptr && wanted->json.empty() && is_same_name(name, wanted->name)) {
+      wanted->json = json;
+    }
+  }
+
+  // Follows the labels of earlier documents as far as they match. `Wanted` is a pointer or nullptr_t.
+  template <class Wanted>
   [[gnu::flatten, gnu::noinline]] const char* read_members(const char* at, const JsonShape& shape,
-                                                           void* object) {
+                                                           void* object, Wanted wanted) {
     if (shape.members.size() >= kMembersMax || !is_at(at, '{') || depth_ == kDepthMax) {
       return nullptr;
     }
@@ -482,22 +497,26 @@ class JsonScanner {
     JsonReadLabel* last = nullptr;
     for (JsonReadLabel* label = JsonReadLabel::find(shape.labels->read, at, end_); label != nullptr;
          label = JsonReadLabel::find(label->next(), at, end_)) {
-      at = read_target(skip_space(at + label->size()), label->target(), object);
+      const char* const value = skip_space(at + label->size());
+      at = read_target(value, label->target(), object);
       if (at == nullptr) {
         return nullptr;
       }
+      offer(wanted, label->name(), {value, at});
       last = label;
     }
     const bool is_complete = is_at(at, '}') && JsonReadLabel::missing_after(last, shape) == 0;
-    at = is_complete ? at + 1 : read_other_members(at, last, shape, object);
+    at = is_complete ? at + 1 : read_other_members(at, last, shape, object, wanted);
     --depth_;
     return at;
   }
 
   // Reads the members after `last` by their names, and learns the label of the first.
   [[gnu::noinline]] const char* read_other_members(const char* const first, JsonReadLabel* last,
-                                                   const JsonShape& shape, void* object) {
+                                                   const JsonShape& shape, void* object,
+                                                   WantedMember* wanted) {
     std::uint64_t missing = JsonReadLabel::missing_after(last, shape);
+    bool has_unknown = JsonReadLabel::has_unknown_after(last);
     const char* at = skip_space(first);
     for (bool is_first = true; !is_at(at, '}'); is_first = false) {
       if (!is_first || last != nullptr) {
@@ -515,16 +534,21 @@ class JsonScanner {
       if (is_first) {
         JsonReadLabel::learn(shape, last, {first, at}, member, object);
       }
-      at = skip_space(at);
-      at = member == nullptr ? skip(at) : read_member(at, *member, object);
+      const char* const value = skip_space(at);
+      at = member == nullptr ? skip(value) : read_member(value, *member, object);
       if (at == nullptr) {
         return nullptr;
       }
+      offer(wanted, name, {value, at});
+      has_unknown = has_unknown || member == nullptr;
       missing &=
           member == nullptr ? missing : ~(std::uint64_t{1} << (member - shape.members.data()));
       at = skip_space(at);
     }
-    return missing == 0 || (!is_plain_ && clear_missing(missing, shape, object)) ? at + 1 : nullptr;
+    // An unknown name can be another spelling of a missing one.
+    return missing == 0 || (!(is_plain_ && has_unknown) && clear_missing(missing, shape, object))
+               ? at + 1
+               : nullptr;
   }
 
   static const JsonMember* find_member(const JsonShape& shape, std::string_view name) {
@@ -551,9 +575,13 @@ class JsonScanner {
   [[gnu::noinline]] const char* read_elements(const char* first, const JsonShape& shape,
                                               void* container) {
     shape.clear(container);
+    const JsonShape& of_element = shape.element();
     return scan_items<'[', ']'>(first, [&](const char* at) {
+      if (shape.engage != nullptr) {
+        return read(at, of_element, shape.engage(container));
+      }
       JsonVisitor element([&](void* /*key*/, void* value) {
-        at = read_placed(at, shape.element(), value);
+        at = read_placed(at, of_element, value);
         return at != nullptr;
       });
       shape.add(container, element);
@@ -740,8 +768,16 @@ bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
   return JsonScanner(bytes, JsonScanner::Forms::kAll).read_document(shape, value);
 }
 
-bool read_plain_json(ByteView bytes, const JsonShape& shape, void* row) {
-  return JsonScanner(bytes, JsonScanner::Forms::kPlain).read_document(shape, row);
+Status read_json_row(ByteView bytes, const JsonShape& shape, void* row, WantedMember& wanted) {
+  if (JsonScanner(bytes, JsonScanner::Forms::kAll).read_row(shape, row, wanted)) {
+    return {};
+  }
+  wanted.json = {};
+  return parse_shaped_json(bytes, shape, row);
+}
+
+bool read_plain_json(ByteView bytes, const JsonShape& shape, void* row, WantedMember& wanted) {
+  return JsonScanner(bytes, JsonScanner::Forms::kPlain).read_row(shape, row, wanted);
 }
 
 }  // namespace weir::internal

@@ -55,9 +55,10 @@ class Transcript final : public weir::cli::BatchDecoder {
   }
   bool add_plain(std::string_view json, std::uint64_t line) override {
     Order order;
+    weir::internal::WantedMember none;
     const bool is_plain =
         plain_lines_ != nullptr &&
-        weir::internal::read_plain_json(json, weir::Serde<Order>::json_shape(), &order);
+        weir::internal::read_plain_json(json, weir::Serde<Order>::json_shape(), &order, none);
     if (is_plain) {
       lines_.push_back({line, std::string(json), true});
     }
@@ -114,10 +115,11 @@ class FileDecoding : public testing::Test {
   }
   std::string any_price() { return one_of({"1.5", "1.500", "1.505", "15e-1", R"("2.5")", "null"}); }
   std::string any_json() {
-    return fmt::format(R"({{"account":"{}","at":{},"lots":{},"{}":{},"settled":{},"side":null,)"
+    return fmt::format(R"({{"account":"{}","at":{},"lots":{},"{}":{},"settled":{},{})"
                        R"("venue_of_the_first_execution_of_it":null}}{})",
                        one_of({"a", "\xe9"}), any_time(), one_of({"1", R"("2")"}),
                        one_of({"price", "Price"}), any_price(), any_time(),
+                       one_of({R"("side":null,)", "", R"("Side":"kBuy",)"}),
                        one_of({"\n", "\r\n", "\n\n"}));
   }
   std::string any_csv() {

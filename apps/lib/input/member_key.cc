@@ -51,25 +51,40 @@ Result<std::string> canonical_json(const ExportValue& value) {
   return key.dump();
 }
 
+Result<std::optional<std::string>> key_of_value(const ExportValue& value, std::string_view layout) {
+  if (value.kind == ExportValue::Kind::kNull) {
+    return std::optional<std::string>();
+  }
+  const bool is_json = layout.starts_with("json");
+  std::string text(value.text);
+  const bool keeps_digits = layout.starts_with("decimal<");
+  if (is_json || (value.kind != ExportValue::Kind::kString && !keeps_digits)) {
+    WEIR_TRY_ASSIGN(text, canonical_json(value));
+  }
+  if (!is_json && layout != "string") {
+    WEIR_TRY_ASSIGN(text, bytes_of_text(layout, text));
+  }
+  return std::optional(std::move(text));
+}
+
 }  // namespace
 
 Result<std::optional<std::string>> key_of_member(ByteView value, const std::string& member,
                                                  const std::string& layout) {
   thread_local MemberFinder finder;
   WEIR_TRY_ASSIGN(const ExportValue* const found, finder.find(value, member));
-  if (found->kind == ExportValue::Kind::kNull) {
-    return std::optional<std::string>();
+  return key_of_value(*found, layout);
+}
+
+Result<NullableBytes> key_of_json(std::string_view json, std::string_view layout,
+                                  std::string& buffer) {
+  if (layout == "string" && json.starts_with('"') && json.find('\\') == std::string_view::npos) {
+    return NullableBytes(json.substr(1, json.size() - 2));
   }
-  const bool is_json = layout.starts_with("json");
-  std::string text(found->text);
-  const bool keeps_digits = layout.starts_with("decimal<");
-  if (is_json || (found->kind != ExportValue::Kind::kString && !keeps_digits)) {
-    WEIR_TRY_ASSIGN(text, canonical_json(*found));
-  }
-  if (!is_json && layout != "string") {
-    WEIR_TRY_ASSIGN(text, bytes_of_text(layout, text));
-  }
-  return std::optional(std::move(text));
+  thread_local ObjectSplitter splitter;
+  WEIR_TRY_ASSIGN(const ExportValue value, splitter.split(json));
+  WEIR_TRY_ASSIGN(std::optional<std::string> key, key_of_value(value, layout));
+  return key.has_value() ? NullableBytes(buffer = *std::move(key)) : NullableBytes();
 }
 
 }  // namespace weir::cli

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace weir::cli {
 
@@ -13,5 +14,9 @@ namespace weir::cli {
 // Errors: kInvalidArgument if the member is missing, kInvalidRecord.
 Result<std::optional<std::string>> key_of_member(ByteView value, const std::string& member,
                                                  const std::string& layout);
+
+// The same for the valid JSON text of that member. The key refers to that text or to `buffer`.
+Result<NullableBytes> key_of_json(std::string_view json, std::string_view layout,
+                                  std::string& buffer);
 
 }  // namespace weir::cli

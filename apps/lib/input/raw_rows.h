@@ -22,7 +22,9 @@ class RawRows {
     Kind kind = Kind::kLine;
   };
 
-  explicit RawRows(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  // Each row counts `object_bytes` more than its own.
+  explicit RawRows(std::size_t bytes_max, std::size_t object_bytes = 0)
+      : bytes_max_(bytes_max), row_bytes_(kBytesPerRow + object_bytes) {}
 
   void clear() {
     rows_.clear();
@@ -34,10 +36,10 @@ class RawRows {
     rows_.emplace_back() = {line, text_.view().size(), static_cast<std::uint32_t>(text.size()),
                             kind};
     text_.append(text);
-    bytes_ += text.size() + kBytesPerRow;
+    bytes_ += text.size() + row_bytes_;
   }
   void add(CsvRecord record) {
-    bytes_ += sizeof(record) + kBytesPerRow;
+    bytes_ += sizeof(record) + row_bytes_;
     for (const std::string& field : record.fields) {
       bytes_ += sizeof(std::string) + field.size();
     }
@@ -56,6 +58,7 @@ class RawRows {
   static constexpr std::size_t kBytesPerRow = 64;  // also for what it is decoded to
 
   std::size_t bytes_max_;
+  std::size_t row_bytes_;
   std::size_t bytes_ = 0;
   std::vector<Row> rows_;
   TextBuffer text_;

@@ -92,8 +92,8 @@ class RowPipeline {
       return nullptr;
     }
     if (free_.empty()) {
-      Batch& added =
-          batches_.emplace_back(Batch{RawRows(batch_bytes_), deferring_, decoding_.make_decoder()});
+      Batch& added = batches_.emplace_back(Batch{RawRows(batch_bytes_, decoding_.object_bytes),
+                                                 deferring_, decoding_.make_decoder()});
       added.converter = source_.make_converter(added.notices);
       if (batches_.size() == 1) {
         memory_.swap_with(*added.converter);

@@ -39,6 +39,7 @@ struct Decoding {
   std::size_t decoders_max = 1;  // with 1, everything runs on the calling thread
   // Or less, for the budget's share for fetches. Smaller batches change cores more often.
   std::size_t batch_bytes = 1U << 20U;
+  std::size_t object_bytes = 0;  // of an object that a decoder keeps for each row of its batch
 };
 
 // Turns rows into serialized values. Threading: one call at a time.

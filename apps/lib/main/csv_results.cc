@@ -1,16 +1,13 @@
 #include "apps/lib/main/csv_results.h"
 
 #include "apps/lib/export/core/cell_text.h"
-#include "apps/lib/input/json/json_splitter.h"
+#include "apps/lib/input/object_splitter.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <weir/state/internal/type_layout.h>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
-
-#include <algorithm>
 
 namespace weir::main_program {
 namespace {
@@ -77,12 +74,15 @@ std::size_t CsvResults::column_of(const std::string& name) {
   return column->second;
 }
 
-Status CsvResults::set_cell(const std::string& name, std::string_view text,
+Status CsvResults::set_cell(const std::string& name, std::string_view text) {
+  return set_cell(column_of(name), name, text, exporting::CsvText::kGuarded);
+}
+
+Status CsvResults::set_cell(std::size_t column, const std::string& name, std::string_view text,
                             exporting::CsvText form) {
   if (text.find('\0') != std::string_view::npos) {
     return exporting::column_error(name, "CSV cannot hold a NUL character; use -o json");
   }
-  const std::size_t column = column_of(name);
   cells_[column].clear();
   exporting::append_csv_text(text, cells_[column], form);
   return {};
@@ -90,39 +90,41 @@ Status CsvResults::set_cell(const std::string& name, std::string_view text,
 
 Status CsvResults::set_field(const std::string& name, std::string_view layout,
                              std::string_view json) {
-  exporting::TextArena arena;
-  exporting::JsonSplitter splitter(arena);
-  std::vector<ExportMember> parts;
-  WEIR_TRY_ASSIGN(const ExportValue whole, splitter.split(json, parts));
+  cli::recycle(arena_);
+  parts_.clear();
+  exporting::JsonSplitter splitter(arena_);
+  WEIR_TRY_ASSIGN(const ExportValue whole, splitter.split(json, parts_));
+  const bool is_key = name == std::string_view("key");
   const bool has_elements = whole.kind == ExportValue::Kind::kArray && element_count(layout) > 0;
   if (has_elements) {
-    WEIR_TRY_ASSIGN(parts, splitter.elements(json));
-  } else if (name == "key" || whole.kind != ExportValue::Kind::kObject ||
-             !has_named_members(layout)) {
-    parts = {{name, whole}};
+    WEIR_TRY_ASSIGN(parts_, splitter.elements(json));
+  } else if (is_key || whole.kind != ExportValue::Kind::kObject || !has_named_members(layout)) {
+    parts_ = {{name, whole}};
   }
-  for (std::size_t i = 0; i < parts.size(); ++i) {
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
     std::string column =
-        has_elements ? fmt::format("{}_{}", name, i + 1) : std::string(parts[i].name);
-    if (name != "key" && column_of(column) < fixed_columns_) {
-      column.insert(0, "value.");
+        has_elements ? fmt::format("{}_{}", name, i + 1) : std::string(parts_[i].name);
+    std::size_t index = column_of(column);
+    if (!is_key && index < fixed_columns_) {
+      index = column_of(column.insert(0, "value."));
     }
-    if (column_of(column) >= kResultColumnsMax) {
+    if (index >= kResultColumnsMax) {
       return exporting::column_error(
           column, fmt::format("CSV has at most {} columns; use -o json", kResultColumnsMax));
     }
-    const ExportValue& value = parts[i].value;
+    const ExportValue& value = parts_[i].value;
     const auto form =
         value.kind == ExportValue::Kind::kString ? text_form_ : exporting::CsvText::kGuarded;
     WEIR_TRY(value.kind == ExportValue::Kind::kNull ? Status()
-                                                    : set_cell(column, value.text, form));
+                                                    : set_cell(index, column, value.text, form));
   }
   return {};
 }
 
-Status CsvResults::set_value(const ResultForm& form, const std::string& bytes) {
+Status CsvResults::set_value(const ResultForm& form, ByteView bytes) {
   const std::string_view layout = form.value_layout();
-  const std::string json = is_shown_as_stored(form, layout, bytes) ? bytes : form.value_json(bytes);
+  const std::string json =
+      is_shown_as_stored(form, layout, bytes) ? std::string(bytes) : form.value_json(bytes);
   if (!has_rank_column(form) || !json.starts_with('[')) {
     return set_field("value", layout, json);
   }
@@ -148,21 +150,26 @@ Status CsvResults::set_key(const ResultForm& form, ByteView bytes) {
   return window->end.empty() ? Status() : set_cell("window_end", window->end);
 }
 
-Status CsvResults::add(const std::string& topic, const FileRun::Output& record) {
+Status CsvResults::add(const std::string& topic, const RecordView& record) {
   const ResultForm& form = topics_.at(topic);
-  std::ranges::fill(cells_, std::string());
-  WEIR_TRY(topics_.size() > 1 ? set_cell("topic", topic) : Status());
-  if (record.key.has_value()) {
-    WEIR_TRY(set_key(form, *record.key));
+  for (std::string& cell : cells_) {
+    cell.clear();
   }
-  if (record.value.has_value()) {
-    WEIR_TRY(set_value(form, *record.value));
+  WEIR_TRY(topics_.size() > 1 ? set_cell("topic", topic) : Status());
+  if (!record.key.is_null()) {
+    WEIR_TRY(set_key(form, record.key.view()));
+  }
+  if (!record.value.is_null()) {
+    WEIR_TRY(set_value(form, record.value.view()));
   }
   std::string rank;
   append_unsigned(rank, row_count_++);
-  std::string row;
-  append_unsigned(row, cells_.size());
-  return rows_.add(rank, row + fmt::format("{}", fmt::join(cells_, ",")));
+  row_.clear();
+  append_unsigned(row_, cells_.size());
+  for (const std::string& cell : cells_) {
+    (row_ += cell) += ',';
+  }
+  return rows_.add(rank, ByteView(row_).substr(0, row_.size() - (cells_.empty() ? 0 : 1)));
 }
 
 Status CsvResults::print(cli::Output& out) {
@@ -173,7 +180,8 @@ Status CsvResults::print(cli::Output& out) {
   out.line(escapes ? cli::escaped(header_) : header_);
   return rows_.drain([&](ByteView row) {
     const std::uint64_t missing = columns_.size() - take_unsigned(row);
-    out.line((escapes ? cli::escaped(row) : std::string(row)) + std::string(missing, ','));
+    escapes ? out.write(cli::escaped(row)) : out.write(row);
+    out.line(std::string(missing, ','));
     return !out.broken();
   });
 }

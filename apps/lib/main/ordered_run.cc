@@ -58,6 +58,10 @@ Status read_outputs(TransientRun& run, const TimeRange& times, OrderedRun& resul
     OrderedOutput& output =
         results.outputs.try_emplace(name, topic, is_as_of_end ? TimeRange{times.from} : times)
             .first->second;
+    if (std::optional<std::vector<Spool>> partitions = run.plain_output(name, topic);
+        partitions.has_value() && output.adopt(*std::move(partitions))) {
+      continue;
+    }
     WEIR_TRY(run.read_output(name, topic, [&](const RecordView& record, bool is_late) {
       return is_as_of_end && is_late ? Status() : output.add(record);
     }));
@@ -252,8 +256,8 @@ Result<FileRun> collect_run(OrderedRun run) {
   }));
   for (auto& [name, output] : run.outputs) {
     std::vector<FileRun::Output>& records = results.outputs[name];
-    WEIR_TRY(output.drain([&records](FileRun::Output record) {
-      records.push_back(std::move(record));
+    WEIR_TRY(output.drain([&records](const RecordView& record) {
+      records.push_back(owned_result(record));
       return true;
     }));
   }

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -67,6 +68,77 @@ void append_key_rank(std::string& rank, std::string_view layout, NullableBytes b
   rank += is_array ? "0" : "";
 }
 
+void append_result_key_rank(std::string& rank, std::string_view key_layout, NullableBytes key) {
+  const auto layout = state::WindowedLayout::of(key_layout);
+  if (const auto window = layout ? layout->split(key.view_or_empty()) : std::nullopt) {
+    append_key_rank(rank, layout->key, window->key);
+    append_signed_rank(rank, window->start);
+    append_signed_rank(rank, window->end.value_or(0));
+  } else {
+    append_key_rank(rank, key_layout, key);
+  }
+}
+
+void append_result(std::string& row, const RecordView& record) {
+  append_nullable_field(row, record.key);
+  append_nullable_field(row, record.value);
+  append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
+}
+
+RecordView view_result(ByteView row) {
+  RecordView record;
+  record.key = take_nullable_field(row);
+  record.value = take_nullable_field(row);
+  record.timestamp = static_cast<Timestamp>(take_unsigned(row));
+  return record;
+}
+
+// Reads a partition record by record.
+class ResultCursor {
+ public:
+  explicit ResultCursor(Spool& records) : records_(&records) {
+    block_.next_offset = records.start();
+  }
+
+  bool is_at_end() const { return index_ == block_.records.size(); }
+  const RecordView& record() const { return block_.records[index_]; }
+  // False if the next record has or may have the same timestamp.
+  bool ends_its_time() const {
+    return index_ + 1 < block_.records.size() &&
+           block_.records[index_ + 1].timestamp != record().timestamp;
+  }
+  // Moves to the first or the next record.
+  Status advance() {
+    if (++index_ < block_.records.size()) {
+      return {};
+    }
+    index_ = 0;
+    block_.records.clear();
+    return block_.next_offset < records_->end()
+               ? records_->read(block_.next_offset, block_).status()
+               : Status();
+  }
+
+ private:
+  Spool* records_;
+  RecordBlock block_;
+  std::size_t index_ = 0;
+};
+
+// Finds the cursors that are at the smallest timestamp.
+void find_earliest(std::vector<ResultCursor>& cursors, std::vector<ResultCursor*>& earliest) {
+  earliest.clear();
+  Timestamp time = INT64_MAX;
+  for (ResultCursor& cursor : cursors) {
+    if (!cursor.is_at_end() && cursor.record().timestamp <= time) {
+      if (std::exchange(time, cursor.record().timestamp) != cursor.record().timestamp) {
+        earliest.clear();
+      }
+      earliest.push_back(&cursor);
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<std::string_view> plain_strings(std::string_view json) {
@@ -106,55 +178,93 @@ std::string result_rank(const internal::UserTopic& topic, const RecordView& reco
   if (!topic.is_table) {
     append_signed_rank(rank, record.timestamp);
   }
-  const auto layout = state::WindowedLayout::of(topic.key_layout);
-  if (const auto window = layout ? layout->split(record.key.view_or_empty()) : std::nullopt) {
-    append_key_rank(rank, layout->key, window->key);
-    append_signed_rank(rank, window->start);
-    append_signed_rank(rank, window->end.value_or(0));
-  } else {
-    append_key_rank(rank, topic.key_layout, record.key);
-  }
+  append_result_key_rank(rank, topic.key_layout, record.key);
   return rank;
 }
 
 std::string encode_result(const RecordView& record) {
   std::string row;
   row.reserve((3 * sizeof(std::uint64_t)) + record.key.size() + record.value.size());
-  append_nullable_field(row, record.key);
-  append_nullable_field(row, record.value);
-  append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
+  append_result(row, record);
   return row;
 }
 
 FileRun::Output decode_result(ByteView row) {
-  FileRun::Output record;
-  record.key = take_nullable_field(row).to_owned();
-  record.value = take_nullable_field(row).to_owned();
-  record.timestamp = static_cast<Timestamp>(take_unsigned(row));
-  return record;
+  return owned_result(view_result(row));
+}
+
+FileRun::Output owned_result(const RecordView& record) {
+  return {record.key.to_owned(), record.value.to_owned(), record.timestamp};
 }
 
 Status OrderedOutput::add(const RecordView& record) {
-  if (!topic_.is_table && !times_.contains(record.timestamp)) {
-    return {};
+  rank_.clear();
+  if (topic_.is_table) {
+    return add_row(record);
   }
-  std::string rank = result_rank(topic_, record);
-  if (!topic_.is_table) {
-    append_unsigned(rank, added_++);
-  } else if (!record.key.is_null()) {  // the rank is the row's identity
-    (rank += '1').append(record.key.view());
-  }
-  return rows_.add(rank, encode_result(record));
+  append_signed_rank(rank_, record.timestamp);
+  return times_.contains(record.timestamp) ? add_row(record) : Status();
 }
 
-Status OrderedOutput::drain(const std::function<bool(FileRun::Output)>& visit) {
-  return rows_.drain([&](ByteView row) {
-    FileRun::Output record = decode_result(row);
-    const bool is_deleted = topic_.is_table && !record.value.has_value();
+// Completes the rank.
+Status OrderedOutput::add_row(const RecordView& record) {
+  append_result_key_rank(rank_, topic_.key_layout, record.key);
+  if (!topic_.is_table) {
+    append_unsigned(rank_, added_++);
+  } else if (!record.key.is_null()) {  // the rank is the row's identity
+    (rank_ += '1').append(record.key.view());
+  }
+  row_.clear();
+  append_result(row_, record);
+  return rows_.add(rank_, row_);
+}
+
+bool OrderedOutput::adopt(std::vector<Spool> partitions) {
+  if (topic_.is_table || !std::ranges::all_of(partitions, &Spool::has_ordered_timestamps)) {
+    return false;
+  }
+  partitions_ = std::move(partitions);
+  return true;
+}
+
+Status OrderedOutput::drain(const Visitor& visit) {
+  const Visitor show = [&](const RecordView& record) {
+    const bool is_deleted = topic_.is_table && record.value.is_null();
     const bool is_shown = !is_deleted && times_.contains(record.timestamp);
     has_visited_ = has_visited_ || is_shown;
-    return !is_shown || visit(std::move(record));
-  });
+    return !is_shown || visit(record);
+  };
+  return partitions_.empty() ? rows_.drain([&](ByteView row) { return show(view_result(row)); })
+                             : merge_partitions(show);
+}
+
+// Only records that share a timestamp are sorted.
+Status OrderedOutput::merge_partitions(const Visitor& visit) {
+  std::vector<Spool> partitions = std::exchange(partitions_, {});
+  std::vector<ResultCursor> cursors;
+  for (Spool& partition : partitions) {
+    WEIR_TRY(cursors.emplace_back(partition).advance());
+  }
+  bool continues = true;
+  std::vector<ResultCursor*> earliest;
+  for (find_earliest(cursors, earliest); continues && !earliest.empty();
+       find_earliest(cursors, earliest)) {
+    if (ResultCursor& first = *earliest.front(); earliest.size() == 1 && first.ends_its_time()) {
+      continues = visit(first.record());
+      WEIR_TRY(first.advance());
+      continue;
+    }
+    const Timestamp time = earliest.front()->record().timestamp;
+    for (ResultCursor* const cursor : earliest) {
+      while (!cursor->is_at_end() && cursor->record().timestamp == time) {
+        rank_.clear();
+        WEIR_TRY(add_row(cursor->record()));
+        WEIR_TRY(cursor->advance());
+      }
+    }
+    WEIR_TRY(rows_.drain([&](ByteView row) { return continues = visit(view_result(row)); }));
+  }
+  return {};
 }
 
 }  // namespace weir::main_program

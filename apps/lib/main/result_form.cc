@@ -8,20 +8,26 @@
 namespace weir::main_program {
 
 ResultForm::ResultForm(const internal::OutputType& type, Style style)
-    : keys_(type), value_layout_(type.value_layout) {
+    : keys_(type),
+      value_layout_(type.value_layout),
+      has_text_keys_(style == Style::kStored && !keys_.has_windows() &&
+                     keys_.layout() == "string") {
   if (style == Style::kReadable) {
     readable_keys_.emplace(keys_.layout(), keys_);
     readable_values_.emplace(value_layout_, keys_);
   }
 }
 
-std::string ResultForm::key_json(const std::optional<std::string>& bytes) const {
-  if (!bytes.has_value()) {
+std::string ResultForm::key_json(NullableBytes bytes) const {
+  if (bytes.is_null()) {
     return "null";
   }
-  const std::optional<internal::OutputKeys::Window> window = keys_.split(*bytes);
+  if (!keys_.has_windows()) {
+    return plain_key_json(bytes.view());
+  }
+  const std::optional<internal::OutputKeys::Window> window = keys_.split(bytes.view());
   if (!window.has_value()) {
-    return keys_.has_windows() ? state::value_json("bytes", *bytes) : plain_key_json(*bytes);
+    return state::value_json("bytes", bytes.view());
   }
   const std::string key = keys_.has_key_column() ? plain_key_json(window->key) + "," : "";
   return keys_.has_sessions() ? fmt::format(R"([{}"{}","{}"])", key, window->start, window->end)
@@ -32,11 +38,12 @@ std::string ResultForm::plain_key_json(ByteView bytes) const {
   return readable_keys_ ? readable_keys_->of(bytes) : state::value_json(keys_.layout(), bytes);
 }
 
-std::string ResultForm::value_json(const std::optional<std::string>& bytes) const {
-  if (!bytes.has_value()) {
+std::string ResultForm::value_json(NullableBytes bytes) const {
+  if (bytes.is_null()) {
     return "null";
   }
-  return readable_values_ ? readable_values_->of(*bytes) : state::value_json(value_layout_, *bytes);
+  return readable_values_ ? readable_values_->of(bytes.view())
+                          : state::value_json(value_layout_, bytes.view());
 }
 
 std::string ResultForm::timestamp_json(Timestamp time) const {

@@ -21,16 +21,20 @@ class ResultForm {
   const std::string& value_layout() const { return value_layout_; }
   bool is_readable() const { return readable_keys_.has_value(); }
 
+  // Whether key_json() only quotes a key of plain characters.
+  bool has_text_keys() const { return has_text_keys_; }
+
   // A windowed key is an array of the key and its times.
-  std::string key_json(const std::optional<std::string>& bytes) const;
+  std::string key_json(NullableBytes bytes) const;
   // Of a key without its window.
   std::string plain_key_json(ByteView bytes) const;
-  std::string value_json(const std::optional<std::string>& bytes) const;
+  std::string value_json(NullableBytes bytes) const;
   std::string timestamp_json(Timestamp time) const;
 
  private:
   internal::OutputKeys keys_;
   std::string value_layout_;
+  bool has_text_keys_;
   std::optional<cli::ReadableJson> readable_keys_;
   std::optional<cli::ReadableJson> readable_values_;
 };

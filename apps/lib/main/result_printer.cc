@@ -1,6 +1,7 @@
 #include "apps/lib/main/result_printer.h"
 
 #include "apps/cli/exit_codes.h"
+#include "apps/lib/input/byte_search.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/csv_results.h"
 #include "apps/lib/main/program_end.h"
@@ -20,38 +21,61 @@ namespace weir::main_program {
 namespace {
 
 // Strings have no quotes, and the elements of an array are columns.
-std::string columns_of(const std::string& json) {
+void append_columns(std::string_view json, std::string& line) {
   if (!json.starts_with('"') && !json.starts_with('[')) {
-    return cli::escaped(json);
+    cli::append_escaped(json, line);
+    return;
   }
   if (json.starts_with('"') && json.ends_with('"') && json.find('\\') == std::string::npos) {
-    return cli::escaped(std::string_view(json).substr(1, json.size() - 2));
+    cli::append_escaped(json.substr(1, json.size() - 2), line);
+    return;
   }
-  std::string columns;
-  const auto add = [&columns](std::string_view text) { (columns += cli::escaped(text)) += '\t'; };
+  const std::size_t begin = line.size();
+  const auto add = [&line](std::string_view text) {
+    cli::append_escaped(text, line);
+    line += '\t';
+  };
   std::ranges::for_each(plain_strings(json), add);
-  if (columns.empty()) {
+  if (line.size() == begin) {
     std::ranges::for_each(element_texts(json), add);
   }
-  columns.resize(columns.size() - (columns.empty() ? 0 : 1));
-  return columns;
+  line.resize(std::max(begin + 1, line.size()) - 1);
+}
+
+// Neither JSON nor a table would escape a character of it.
+bool is_plain_key(const ResultForm& form, NullableBytes key) {
+  const auto is_special = [](auto byte) {
+    return (byte < ' ') | (byte > '~') | (byte == '"') | (byte == '\\');
+  };
+  const ByteView text = key.view_or_empty();
+  return form.has_text_keys() && !text.empty() &&
+         cli::find_byte(text, text.data(), is_special) == text.data() + text.size();
 }
 
 Status print_results(OrderedRun& run, const ResultForms& forms, cli::Format format) {
   cli::Output out;
-  for (auto& entry : run.outputs) {
-    const std::string& name = entry.first;
+  const bool is_json = format == cli::Format::kJson;
+  for (auto& [name, output] : run.outputs) {
     const ResultForm& form = forms.at(name);
-    WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
-      const std::string key = form.key_json(record.key);
-      const std::string value = form.value_json(record.value);
-      if (format == cli::Format::kJson) {
-        out.line(fmt::format(R"({{"topic":{},"key":{},"value":{},"timestamp":{}}})",
-                             json_string(name), key, value, form.timestamp_json(record.timestamp)));
+    std::string line = run.outputs.size() > 1 ? name + "\t" : "";
+    if (is_json) {
+      line = fmt::format(R"({{"topic":{},"key":)", json_string(name));
+    }
+    WEIR_TRY(output.drain([&, start = line.size()](const RecordView& record) {
+      line.erase(start);
+      if (is_json) {
+        (line += form.key_json(record.key)) += R"(,"value":)";
+        (line += form.value_json(record.value)) += R"(,"timestamp":)";
+        (line += form.timestamp_json(record.timestamp)) += '}';
       } else {
-        out.line((run.outputs.size() > 1 ? name + "\t" : "") + columns_of(key) + "\t" +
-                 columns_of(value));
+        if (is_plain_key(form, record.key)) {
+          line += record.key.view();
+        } else {
+          append_columns(form.key_json(record.key), line);
+        }
+        append_columns(form.value_json(record.value), line += '\t');
       }
+      out.write(line += '\n');
       return !out.broken();
     }));
   }
@@ -62,7 +86,7 @@ Status print_csv_results(OrderedRun& run, const ResultForms& forms, exporting::C
   CsvResults table(forms, text);
   for (auto& entry : run.outputs) {
     Status added;
-    WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
+    WEIR_TRY(entry.second.drain([&](const RecordView& record) {
       added = table.add(entry.first, record);
       return added.ok();
     }));
@@ -81,9 +105,12 @@ std::string difference_line(const std::string& name, const internal::UserTopic& 
   const char* const one_sided = difference.stored.has_value() ? "missing" : "added";
   const char* const kind =
       difference.stored.has_value() && difference.replayed.has_value() ? "changed" : one_sided;
-  const std::string key = form.key_json(record.key);
+  const auto view = [](const std::optional<std::string>& bytes) {
+    return bytes.has_value() ? NullableBytes(*bytes) : NullableBytes();
+  };
+  const std::string key = form.key_json(view(record.key));
   const auto value_of = [&](const std::optional<FileRun::Output>& side, const char* absent) {
-    return side.has_value() ? form.value_json(side->value) : absent;
+    return side.has_value() ? form.value_json(view(side->value)) : absent;
   };
   if (format == cli::Format::kJson) {
     return fmt::format(
@@ -93,8 +120,9 @@ std::string difference_line(const std::string& name, const internal::UserTopic& 
   }
   const std::string time = form.is_readable() ? form.keys().time_text(record.timestamp)
                                               : event_time_text(record.timestamp);
-  return fmt::format("{}\t{}{}\t{}{}\t{}", kind, names_topic ? name + "\t" : "", columns_of(key),
-                     topic.is_table ? "" : time + "\t",
+  std::string columns = names_topic ? name + "\t" : "";
+  append_columns(key, columns);
+  return fmt::format("{}\t{}\t{}{}\t{}", kind, columns, topic.is_table ? "" : time + "\t",
                      cli::escaped(value_of(difference.stored, "-")),
                      cli::escaped(value_of(difference.replayed, "-")));
 }

@@ -1,5 +1,7 @@
 #include "apps/lib/main/row_decoder.h"
 
+#include "apps/lib/input/member_key.h"
+
 #include <weir/runtime/murmur2.h>
 #include <weir/state/internal/packed_row.h>
 #include <weir/state/internal/type_layout.h>
@@ -37,6 +39,55 @@ void set_time(InputLine& line, Result<internal::ExactTime> time) {
   }
 }
 
+void take_time(InputLine& line, const internal::TimestampExtractor& time, const void* object) {
+  static const RecordContext kNoContext{};
+  try {
+    line.time = time.time_of(nullptr, object, kNoContext);
+  } catch (...) {
+    line.time_error = internal::current_function_error();
+  }
+}
+
+// The objects that the rows of a batch are decoded into. They keep their memory for the next batch.
+//
+// Bounds: the longest rows that the objects have held are at most four times as long as a batch.
+class RowObjects {
+ public:
+  explicit RowObjects(const internal::RowType& type) : type_(type) {}
+
+  // The same object, until keep() is called.
+  void* next(std::size_t text_bytes) {
+    if (kept_ == slots_.size()) {
+      slots_.push_back({{type_.create(), type_.destroy}});
+    }
+    Slot& slot = slots_[kept_];
+    batch_bytes_ += text_bytes;
+    held_bytes_ += text_bytes - std::min(text_bytes, slot.longest);
+    slot.longest = std::max(text_bytes, slot.longest);
+    return slot.object.get();
+  }
+  void keep() { ++kept_; }
+  void clear() {
+    if (held_bytes_ > 3 * batch_bytes_) {
+      slots_.clear();
+      held_bytes_ = 0;
+    }
+    kept_ = batch_bytes_ = 0;
+  }
+
+ private:
+  struct Slot {
+    std::unique_ptr<void, void (*)(void*)> object;
+    std::size_t longest = 0;
+  };
+
+  const internal::RowType& type_;
+  std::vector<Slot> slots_;
+  std::size_t kept_ = 0;
+  std::size_t batch_bytes_ = 0;
+  std::size_t held_bytes_ = 0;
+};
+
 }  // namespace
 
 class RowDecoder::Batch final : public cli::BatchDecoder {
@@ -46,12 +97,12 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
         topic_(owner.options_.topic),
         take_(std::move(take)),
         probe_(owner.probes_in_turn_ ? nullptr : owner.probe_),
-        row_(topic_.row_type.shape != nullptr && owner.is_described_ ? topic_.row_type.create()
-                                                                     : nullptr,
-             topic_.row_type.destroy) {}
+        objects_(topic_.row_type),
+        key_member_{owner.options_.source.key_member} {}
 
   void clear() override {
     lines_.clear();
+    objects_.clear();
     bytes_.clear();
     delivered_ = delivered_bytes_ = 0;
   }
@@ -61,12 +112,14 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
     line.line = number;
     if (!value.ok()) {
       line.problem = value.error();
-    } else if (!add_key(line, *value)) {
-      return;
-    } else if (row_ != nullptr && (topic_.has_packed_rows || !owner_.probes_in_turn_)) {
-      line.time_error = internal::read_shaped_json(*value, *topic_.row_type.shape, row_.get());
-      line.time_error.ok() ? add_row(line) : add_text(line);
-    } else {
+    } else if (owner_.reads_rows_ && !owner_.probes_in_turn_) {
+      void* const object = objects_.next(value->size());
+      line.time_error =
+          internal::read_json_row(*value, *type_.shape, type_.row_in(object), key_member_);
+      if (add_key(line, *value, key_member_.json)) {
+        line.time_error.ok() ? add_row(line, object) : add_text(line);
+      }
+    } else if (add_key(line, *value, {})) {
       if (probe_) {
         set_time(line, probe_({line.key, *value, Offset(0), 0, {}}, owner_.partition_,
                               &owner_.options_.serdes));
@@ -76,13 +129,15 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
   }
 
   bool add_plain(std::string_view json, std::uint64_t number) override {
-    if (row_ == nullptr || !internal::read_plain_json(json, *topic_.row_type.shape, row_.get())) {
+    void* const object = owner_.reads_rows_ ? objects_.next(json.size()) : nullptr;
+    if (object == nullptr ||
+        !internal::read_plain_json(json, *type_.shape, type_.row_in(object), key_member_)) {
       return false;
     }
     InputLine& line = lines_.emplace_back();
     line.line = number;
-    if (add_key(line, json)) {
-      add_row(line);
+    if (add_key(line, json, key_member_.json)) {
+      add_row(line, object);
     }
     return true;
   }
@@ -104,43 +159,53 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
   }
 
  private:
-  bool add_key(InputLine& line, std::string_view text) {
+  // `member` is the JSON of the key, if the reader of the row has found it.
+  bool add_key(InputLine& line, std::string_view text, std::string_view member) {
     line.value = text;
-    if (!owner_.options_.source.key_member.empty() && owner_.read_key(line, key_)) {
-      bytes_ += line.key.view_or_empty();
+    if (key_member_.name.empty()) {
+      return true;
     }
+    if (member.empty()) {
+      owner_.read_key(line, key_);
+    } else if (Result<NullableBytes> key = cli::key_of_json(member, topic_.key_layout, key_);
+               key.ok()) {
+      line.key = *key;
+    } else {
+      line.problem = std::move(key).error();
+    }
+    bytes_ += line.key.view_or_empty();
     return line.problem.ok();
   }
   void add_text(const InputLine& line) { bytes_ += line.value; }
 
-  void add_row(InputLine& line) {
-    if (topic_.row_time.is_member) {
-      try {
-        line.time = topic_.row_time.time_of(nullptr, row_.get(), no_context_);
-      } catch (...) {
-        line.time_error = internal::current_function_error();
-      }
+  void add_row(InputLine& line, void* object) {
+    if (owner_.keeps_objects_) {
+      line.object = object;
+      objects_.keep();
+    } else if (topic_.row_time.is_member) {
+      take_time(line, topic_.row_time, object);
     }
     if (!topic_.has_packed_rows) {
       add_text(line);
       return;
     }
     const std::size_t begin = bytes_.size();
-    internal::pack_row(*topic_.row_type.shape, row_.get(), bytes_);
+    internal::pack_row(*type_.shape, type_.row_in(object), bytes_);
     line.value = {bytes_.data() + begin, bytes_.size() - begin};
     key_.clear();
     if (const auto& [key_of, partitions] = owner_.options_.partitioning;
-        key_of && key_of(row_.get(), key_)) {
+        key_of && key_of(object, key_)) {
       line.partition = static_cast<std::uint32_t>(partition_for_key(key_, partitions).value());
     }
   }
 
   const RowDecoder& owner_;
   const internal::UserTopic& topic_;
+  const internal::RowType& type_ = topic_.row_type;
   const Take take_;
   const internal::RecordProbe probe_;
-  const std::unique_ptr<void, void (*)(void*)> row_;  // null unless Weir alone reads the type
-  const RecordContext no_context_{};
+  RowObjects objects_;
+  internal::WantedMember key_member_;
   std::vector<InputLine> lines_;
   std::string bytes_;  // the key and the value of each line without a problem
   std::string key_;
@@ -152,15 +217,22 @@ RowDecoder::RowDecoder(const Options& options)
     : options_(options),
       partition_{{options.source.file.topic, PartitionId(0)}},
       is_described_(options.topic.has_packed_rows || is_described(options.topic.value_layout)),
+      reads_rows_(is_described_ && options.topic.row_type.shape != nullptr),
+      keeps_objects_(reads_rows_ && options.topic.has_own_time_function &&
+                     !options.topic.row_time.takes_key),
       has_own_key_(options.source.has_own_key()),
       probe_(needs_probe(options.topic) ? options.topic.probe : nullptr),
-      probes_in_turn_(options.topic.has_own_time_function || has_own_key_ ||
-                      (!is_described_ && options.threads == 1)) {}
+      probes_in_turn_(reads_rows_ ? options.topic.has_own_time_function && !keeps_objects_
+                                  : options.topic.has_own_time_function || has_own_key_ ||
+                                        (!is_described_ && options.threads == 1)),
+      time_(options.topic.row_time) {}
 
 cli::Decoding RowDecoder::decoding(Take take) const {
   const std::size_t decoders = is_described_ || probes_in_turn_ ? SIZE_MAX : options_.threads;
-  return {[this, kept = std::move(take)] { return std::make_unique<Batch>(*this, kept); },
-          probe_ ? decoders : 1};
+  return {.make_decoder = [this,
+                           kept = std::move(take)] { return std::make_unique<Batch>(*this, kept); },
+          .decoders_max = probe_ ? decoders : 1,
+          .object_bytes = keeps_objects_ ? options_.topic.row_type.shape->footprint : 0};
 }
 
 bool RowDecoder::read_key(InputLine& line, std::string& key) const {
@@ -175,8 +247,12 @@ bool RowDecoder::read_key(InputLine& line, std::string& key) const {
 }
 
 void RowDecoder::finish(InputLine& line, Offset offset, Timestamp timestamp) {
-  if ((!has_own_key_ || read_key(line, key_)) && probes_in_turn_ && probe_ &&
-      line.time_error.ok()) {
+  if (has_own_key_ && !read_key(line, key_)) {
+    return;
+  }
+  if (line.object != nullptr) {
+    take_time(line, time_, line.object);
+  } else if (probes_in_turn_ && probe_ && line.time_error.ok()) {
     set_time(line,
              probe_({line.key, line.value, offset, timestamp, {}}, partition_, &options_.serdes));
   }

@@ -26,6 +26,7 @@ struct InputLine {
   std::uint64_t line = 0;
   NullableBytes key;
   ByteView value;
+  const void* object = nullptr;  // the decoded value, if the timestamp function has yet to get it
   internal::ExactTime time{0};
   std::uint32_t partition = 0;
   Status problem;     // why it is no record
@@ -68,9 +69,12 @@ class RowDecoder {
   const Options options_;
   const internal::ProbedPartition partition_;
   const bool is_described_;
+  const bool reads_rows_;     // Weir alone reads the type
+  const bool keeps_objects_;  // for the program's timestamp function
   const bool has_own_key_;
   const internal::RecordProbe probe_;  // empty if any bytes are a value
   const bool probes_in_turn_;
+  const internal::TimestampExtractor time_;
   std::string key_;
 };
 

@@ -8,7 +8,6 @@
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
-#include <weir/runtime/murmur2.h>
 
 #include <fmt/format.h>
 
@@ -46,8 +45,9 @@ class FileJob {
   Result<OrderedRun> run(const std::vector<InputSource>& sources, const Selection& selection) {
     WEIR_TRY(check_selection(trial_, selection));
     WEIR_TRY(check_times_exist(selection.times));
+    divide_inputs();
     WEIR_TRY(input_.read(sources));
-    WEIR_TRY(load(partitioning_.has_value() ? partitioning_->partitions : partition_count()));
+    WEIR_TRY(load(partition_count(has_keys())));
     Result<OrderedRun> results = process(trial_, selection);
     if (!results.ok()) {
       return locate(std::move(results).error());
@@ -77,10 +77,23 @@ class FileJob {
 
   // Several partitions reveal state that is split over them. But equal timestamps are merged by
   // partition, so only records that share one keep their order.
-  std::int32_t partition_count() const { return topics_.merges_partitions && has_keys() ? 1 : 4; }
+  std::int32_t partition_count(bool has_keys) const {
+    if (partitioning_.has_value()) {
+      return partitioning_->partitions;
+    }
+    return topics_.merges_partitions && has_keys ? 1 : 4;
+  }
   bool has_keys() const {
     return std::ranges::any_of(input_.totals(),
                                [](const auto& topic) { return topic.second.has_keys; });
+  }
+
+  // Records without keys all go to the first partition, however many the topic then gets.
+  void divide_inputs() {
+    std::map<std::string, std::int32_t> counts = internal::copartitioned_inputs(trial_.topology);
+    for (const auto& [name, topic] : topics_.inputs) {
+      input_.divide(name, counts.try_emplace(name, partition_count(true)).first->second);
+    }
   }
 
   Status load(std::int32_t usual_partitions) {
@@ -91,13 +104,10 @@ class FileJob {
         topics.add(name, counts.try_emplace(name, usual_partitions).first->second);
       }
     }
-    // With a usual count of one, the topology asks for no other.
-    const bool keeps_records =
-        (usual_partitions == 1 || !has_keys()) && !topics_.has_indirect_lanes;
-    if (std::vector<Spool> records = keeps_records ? input_.take_unchanged() : std::vector<Spool>();
-        !records.empty()) {
-      const std::string& name = input_.totals().begin()->first;
-      topics.add(name, counts.at(name), std::move(records));
+    for (const auto& [name, totals] : input_.totals()) {
+      if (!topics_.has_indirect_lanes) {
+        topics.add(name, counts.at(name), input_.take_unchanged(name));
+      }
     }
     WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, log_.make_sink({}));
     std::map<const std::string*, SinkTopicInfo> opened;
@@ -105,16 +115,12 @@ class FileJob {
       if (!opened.contains(&record.topic)) {
         WEIR_TRY_ASSIGN(opened[&record.topic], sink->open_topic(record.topic));
       }
-      const SinkTopicInfo& topic = opened[&record.topic];
-      const PartitionId partition = record.key.is_null()
-                                        ? record.partition
-                                        : partition_for_key(record.key.view(), topic.partitions);
       Headers headers;
       if (topics_.has_indirect_lanes) {
         headers.add(kRowHeader, ByteView(std::to_string(record.timestamp - first_time_)));
       }
       const RecordRef sent{record.key, record.value, record.timestamp, headers.view()};
-      return sink->send(topic.handle, partition, {&sent, 1});
+      return sink->send(opened[&record.topic].handle, record.partition, {&sent, 1});
     }));
     for (const auto& [name, totals] : input_.totals()) {
       for (std::int32_t i = 0; i < counts.at(name); ++i) {

@@ -1,13 +1,11 @@
 #include "apps/lib/main/sorted_input.h"
 
 #include "apps/cli/format_options.h"
-#include "apps/cli/sorted_rows.h"
 #include "apps/lib/input/file_records.h"
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/text/escape.h"
-#include "apps/lib/main/row_fields.h"
-#include "apps/lib/main/spool_merge.h"
 
+#include <weir/runtime/murmur2.h>
 #include <weir/state/json_shape.h>
 
 #include <fmt/format.h>
@@ -31,9 +29,11 @@ SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
       ahead_max_ms_(options.timestamp_after_max_ms < 0 ? INT64_MAX
                                                        : options.timestamp_after_max_ms),
       notices_(notices),
-      partitioning_(std::move(partitioning)),
-      records_(static_cast<std::size_t>(partitioning_.partitions), Spool()),
-      breaks_(records_.size()) {}
+      partitioning_(std::move(partitioning)) {}
+
+void SortedInput::divide(const std::string& topic, std::int32_t partitions) {
+  divided_[topic].resize(static_cast<std::size_t>(partitions), SortingSpool(space_));
+}
 
 Status SortedInput::read(const std::vector<InputSource>& sources) {
   for (const auto& [file, key_member] : sources) {
@@ -72,8 +72,12 @@ Status SortedInput::read_source(const InputSource& source) {
   const cli::RecordType type{
       internal::json_reading_layout(topic.value_layout, topic.row_type.shape), source.key_member,
       topic.key_layout};
-  const Target target{name, totals_[name], topic.has_payload_time, source.file.keeps_order};
-  topics_at_[records_.front().end()] = &name;
+  const auto divided = divided_.find(name);
+  const Target target{
+      name, totals_[name],
+      divided == divided_.end() ? std::span(&undivided_, 1) : std::span(divided->second),
+      topic.has_payload_time, source.file.keeps_order};
+  topics_at_[undivided_.end()] = &name;
   RowDecoder decoder({source, topic, serdes_, partitioning_, threads_});
   const cli::Decoding decoding = decoder.decoding([&](std::span<InputLine> lines) -> Status {
     target.totals.lines += lines.size();
@@ -169,10 +173,12 @@ Status SortedInput::add(const Target& target, RowDecoder& decoder, InputLine& li
   target.totals.bytes += line.value.size();
   target.totals.has_keys = target.totals.has_keys || !line.key.is_null();
   const ExactTime time = target.keeps_order ? ExactTime() : previous_time_;
-  if (!breaks_.empty() && time < std::exchange(latest_time_, time)) {
-    note_break();
+  const auto partitions = static_cast<std::int32_t>(target.partitions.size());
+  if (partitions > 1 && !line.key.is_null()) {
+    line.partition =
+        static_cast<std::uint32_t>(partition_for_key(line.key.view(), partitions).value());
   }
-  return records_[line.partition].append({line.key, line.value, timestamp, {}}, time);
+  return target.partitions[line.partition].append({line.key, line.value, timestamp, {}}, time);
 }
 
 // An error policy is meant for some bad lines, not for a wrong format.
@@ -228,15 +234,6 @@ Status SortedInput::check_times(const std::string& topic, const FileFormat& form
   return {};
 }
 
-void SortedInput::note_break() {
-  for (std::size_t i = 0; i < records_.size(); ++i) {
-    breaks_[i].push_back(records_[i].end());
-  }
-  if (breaks_.front().size() >= spool_runs_max()) {
-    breaks_.clear();
-  }
-}
-
 void SortedInput::note_origin(std::uint64_t line) {
   const Origin origin{files_.size() - 1, line};
   if (!origins_.empty()) {
@@ -261,57 +258,33 @@ std::string SortedInput::origin_of(std::int64_t number) const {
                      origin.line + static_cast<std::uint64_t>(number - first));
 }
 
-std::vector<Spool> SortedInput::take_unchanged() {
-  const bool is_sorted = !breaks_.empty() && breaks_.front().empty();
-  return is_sorted && totals_.size() == 1 ? std::exchange(records_, {}) : std::vector<Spool>();
-}
-
-Status SortedInput::drain_runs(PartitionId partition, std::span<const Offset> breaks,
-                               const Visitor& visit) {
-  Spool records = std::exchange(records_[static_cast<std::size_t>(partition.value())], Spool());
-  return merge_spool_runs(
-      std::move(records), breaks, [&](const RecordView& record, ExactTime time) {
-        const std::string& topic = *std::prev(topics_at_.upper_bound(record.offset))->second;
-        return visit({topic, record.key, record.value.view(), record.timestamp, time, partition});
-      });
+std::vector<Spool> SortedInput::take_unchanged(const std::string& topic) {
+  std::vector<SortingSpool>& partitions = divided_.at(topic);
+  std::vector<Spool> unchanged;
+  if (std::ranges::all_of(partitions, &SortingSpool::is_sorted)) {
+    for (SortingSpool& partition : std::exchange(partitions, {})) {
+      unchanged.push_back(std::move(partition).take());
+    }
+  }
+  return unchanged;
 }
 
 Status SortedInput::drain(const Visitor& visit) {
-  for (std::size_t i = 0; i < records_.size(); ++i) {
-    const PartitionId partition(static_cast<std::int32_t>(i));
-    WEIR_TRY(breaks_.empty() ? drain_sorted(partition, visit)
-                             : drain_runs(partition, breaks_[i], visit));
+  for (auto& entry : std::exchange(divided_, {})) {
+    std::int32_t index = 0;
+    for (SortingSpool& records : entry.second) {
+      const PartitionId partition(index++);
+      WEIR_TRY(std::move(records).drain([&](const RecordView& record, ExactTime time) {
+        return visit(
+            {entry.first, record.key, record.value.view(), record.timestamp, time, partition});
+      }));
+    }
   }
-  return {};
-}
-
-Status SortedInput::drain_sorted(PartitionId partition, const Visitor& visit) {
-  cli::SortedRows rows;
-  std::string row;
-  std::uint64_t offset = 0;
-  WEIR_TRY(drain_runs(partition, {}, [&](const Record& record) {
-    // The row begins with its rank: the time and the offset.
-    row.clear();
-    append_signed_rank(row, record.event_time.timestamp);
-    append_unsigned(row, static_cast<std::uint64_t>(record.event_time.nanos));
-    append_unsigned(row, offset++);
-    append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
-    append_nullable_field(row, record.key);
-    row += record.value;
-    return rows.add(ByteView(row).substr(0, 3 * sizeof(Timestamp)), row);
-  }));
-  Status visited;
-  WEIR_TRY(rows.drain([&](ByteView sorted) {
-    const ExactTime event_time{static_cast<Timestamp>(take_unsigned(sorted) ^ kSignBit),
-                               static_cast<std::int32_t>(take_unsigned(sorted))};
-    const Offset from(static_cast<std::int64_t>(take_unsigned(sorted)));
-    const auto timestamp = static_cast<Timestamp>(take_unsigned(sorted));
-    const NullableBytes key = take_nullable_field(sorted);
-    visited = visit({*std::prev(topics_at_.upper_bound(from))->second, key, sorted, timestamp,
-                     event_time, partition});
-    return visited.ok();
-  }));
-  return visited;
+  return std::exchange(undivided_, SortingSpool(space_))
+      .drain([&](const RecordView& record, ExactTime time) {
+        const std::string& topic = *std::prev(topics_at_.upper_bound(record.offset))->second;
+        return visit({topic, record.key, record.value.view(), record.timestamp, time});
+      });
 }
 
 }  // namespace weir::main_program

@@ -3,7 +3,7 @@
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/notices.h"
 #include "apps/lib/main/row_decoder.h"
-#include "apps/lib/main/spool.h"
+#include "apps/lib/main/sorting_spool.h"
 
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
@@ -11,7 +11,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
+#include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@ namespace weir::main_program {
 // timestamp functions, and sorts them stably by event time. Records of topics without payload time
 // come first, in the order of their files.
 //
-// Bounds:    those of Spool and cli::SortedRows, and an entry for each run of records on consecutive
+// Bounds:    those of SortingSpool, and an entry for each run of records on consecutive
 //            lines, up to kOriginsMax.
 // Threading: confined to its owner, which keeps the references alive. See RowDecoder for the
 //            program's functions.
@@ -33,7 +34,7 @@ class SortedInput {
     ByteView value;
     Timestamp timestamp = kNoTimestamp;
     internal::ExactTime event_time = {};  // by which it was sorted, if it has one
-    PartitionId partition{0};             // by the Partitioning
+    PartitionId partition{0};             // see divide()
   };
 
   // A record's timestamp is `first_timestamp` plus `step_ms` times its number in the files.
@@ -42,19 +43,21 @@ class SortedInput {
     std::int64_t step_ms = 0;
   };
 
-  // With a Partitioning, there is one topic, and each of its partitions is sorted by itself.
   SortedInput(internal::UserTopics topics, const AppOptions& options, Timestamps timestamps,
               cli::Notices& notices, Partitioning partitioning = {});
 
+  // Before read(): each partition of this topic is sorted by itself. The key of a record decides its
+  // partition, or else the Partitioning. All other topics are sorted together.
+  void divide(const std::string& topic, std::int32_t partitions);
   // Errors: kInvalidArgument (a topic or an option), kInvalidRecord with the file and the line,
   // unless the error policies skip such records, kNotFound, kIo.
   Status read(const std::vector<InputSource>& sources);
   using Visitor = std::function<Status(const Record&)>;
   // Visits the records and forgets them. Errors: those of `visit`, kIo.
   Status drain(const Visitor& visit);
-  // Instead of drain(), if the records are of one topic and were in order already: its first
-  // partitions. Otherwise, it returns none.
-  std::vector<Spool> take_unchanged();
+  // Before drain(): takes the partitions of a divided topic, if all were in order already. Otherwise,
+  // it returns none.
+  std::vector<Spool> take_unchanged(const std::string& topic);
 
   struct Totals {
     std::uint64_t records = 0;
@@ -82,6 +85,7 @@ class SortedInput {
   struct Target {
     const std::string& topic;
     Totals& totals;
+    std::span<SortingSpool> partitions;
     bool has_payload_time = false;
     bool keeps_order = false;
   };
@@ -90,9 +94,6 @@ class SortedInput {
   Status add(const Target& target, RowDecoder& decoder, InputLine& line);
   Status skip(const Error& problem, std::uint64_t line);
   Status follow_time(const Target& target, const InputLine& line);
-  Status drain_runs(PartitionId partition, std::span<const Offset> breaks, const Visitor& visit);
-  Status drain_sorted(PartitionId partition, const Visitor& visit);
-  void note_break();
   void note_origin(std::uint64_t line);
   Status check_readable(const std::string& topic) const;
   Status check_times(const std::string& topic, const FileFormat& format) const;
@@ -106,8 +107,10 @@ class SortedInput {
   const std::int64_t ahead_max_ms_;
   cli::Notices& notices_;
   const Partitioning partitioning_;
-  std::vector<Spool> records_;                      // by partition, in the order of the files
-  std::map<Offset, const std::string*> topics_at_;  // by the offset of the first record
+  const std::shared_ptr<SpoolSpace> space_ = std::make_shared<SpoolSpace>();
+  std::map<std::string, std::vector<SortingSpool>> divided_;  // by topic and partition
+  SortingSpool undivided_{space_};
+  std::map<Offset, const std::string*> topics_at_;  // by the offset of the first record in it
   std::map<std::string, Totals> totals_;
   std::map<std::string, cli::InputPaths> paths_;  // by topic
   std::vector<std::string> files_;
@@ -115,9 +118,6 @@ class SortedInput {
   std::int64_t count_ = 0;
   std::uint64_t skipped_ = 0;
   internal::ExactTime previous_time_;  // in this file
-  internal::ExactTime latest_time_;    // by which records are sorted
-  // By partition, where that time has fallen. Empty if that happened too often for a merge.
-  std::vector<std::vector<Offset>> breaks_;
 };
 
 }  // namespace weir::main_program

@@ -34,6 +34,8 @@ class Spool {
 
   Offset start() const { return Offset(chunks_.empty() ? sealed_end_ : chunks_.front().first); }
   Offset end() const { return Offset(end_); }
+  // Whether no record has a smaller timestamp than the one before it.
+  bool has_ordered_timestamps() const { return has_ordered_timestamps_; }
 
   Status append(const RecordRef& record, internal::ExactTime event_time = {});
   // Takes offsets without records. Requires: there are no others.
@@ -46,16 +48,22 @@ class Spool {
   void drop_before(Offset offset);
 
  private:
+  // A record has the distances of its times from those of the record before it.
+  struct Times {
+    Timestamp timestamp = 0;
+    Timestamp event_time = 0;
+  };
   struct Chunk {
     std::int64_t first = 0;
     std::int64_t end = 0;
     std::size_t size = 0;
-    std::shared_ptr<const std::string> bytes = {};  // null if they are in the file
+    Times before = {};
+    std::shared_ptr<const char[]> bytes = {};  // null if they are in the file
     std::uint64_t position = 0;
   };
 
   Status seal();
-  Result<std::shared_ptr<const std::string>> load(const Chunk& chunk) const;
+  Result<std::shared_ptr<const char[]>> load(const Chunk& chunk) const;
 
   std::shared_ptr<SpoolSpace> space_;
   std::deque<Chunk> chunks_;
@@ -63,6 +71,9 @@ class Spool {
   std::size_t tail_bytes_ = 0;
   std::int64_t sealed_end_ = 0;
   std::int64_t end_ = 0;
+  Times sealed_times_;  // of the record before sealed_end_
+  Times times_;         // of the last record
+  bool has_ordered_timestamps_ = true;
 };
 
 }  // namespace weir::main_program

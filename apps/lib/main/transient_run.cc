@@ -191,6 +191,18 @@ std::map<std::string, internal::UserTopic> TransientRun::outputs() const {
   return all;
 }
 
+std::optional<std::vector<Spool>> TransientRun::plain_output(
+    const std::string& name, const internal::UserTopic& topic) const {
+  const auto [key, value] = topic.context_serdes;
+  if (hooks_.removes_schema_ids && (key != nullptr || value != nullptr)) {
+    return std::nullopt;
+  }
+  TransientTopics& topics = own_.admin();
+  const MutexLock lock(topics.mutex);
+  const TransientTopics::Topic* const found = topics.find(name);
+  return found == nullptr ? std::nullopt : std::optional(found->partitions);
+}
+
 Status TransientRun::read_output(const std::string& name, const internal::UserTopic& topic,
                                  const Visitor& visit) {
   const SerdeEnvironment serdes = trial_.serdes();

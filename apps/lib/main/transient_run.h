@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -72,6 +73,10 @@ class TransientRun {
   std::map<std::string, internal::UserTopic> outputs() const;
   Status read_output(const std::string& name, const internal::UserTopic& topic,
                      const Visitor& visit);
+  // The partitions of an output, unless read_output() would convert their records. They outlive the
+  // log, and may be read once this run no longer exists.
+  std::optional<std::vector<Spool>> plain_output(const std::string& name,
+                                                 const internal::UserTopic& topic) const;
 
  private:
   Status await(Result<std::unique_ptr<DrainWatch>> watch);

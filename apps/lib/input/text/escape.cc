@@ -45,19 +45,25 @@ std::string escape_sequence(unsigned char byte) {
 }  // namespace
 
 std::string escaped(std::string_view text) {
-  std::string result(
-      text.begin(), std::ranges::find_if(text, [](char byte) { return byte < ' ' || byte > '~'; }));
-  text.remove_prefix(result.size());
+  std::string result;
+  append_escaped(text, result);
+  return result;
+}
+
+void append_escaped(std::string_view text, std::string& out) {
+  const auto is_special = [](char byte) { return byte < ' ' || byte > '~'; };
+  const std::string_view plain(text.begin(), std::find_if(text.begin(), text.end(), is_special));
+  out += plain;
+  text.remove_prefix(plain.size());
   while (!text.empty()) {
     if (const std::size_t size = printable_size(text); size > 0) {
-      result += text.substr(0, size);
+      out += text.substr(0, size);
       text.remove_prefix(size);
     } else {
-      result += escape_sequence(static_cast<unsigned char>(text.front()));
+      out += escape_sequence(static_cast<unsigned char>(text.front()));
       text.remove_prefix(1);
     }
   }
-  return result;
 }
 
 std::string escaped_lines(std::string_view text) {

@@ -251,7 +251,8 @@ class StreamBuilder {
               std::move(source),
               internal::kHasContextSerde<K>,
               internal::topic_types<K, V>().layout,
-              std::move(probe)},
+              std::move(probe),
+              internal::row_type<Nullable<V>>()},
              store.declaration(),
              internal::make_factory<internal::TableInputFactory<K, Nullable<V>>>(), repartition)});
   }

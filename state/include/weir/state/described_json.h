@@ -17,6 +17,7 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 /// @file
 /// Internal: builds the JSON description of a type from its Boost.Describe declaration.
@@ -261,6 +262,15 @@ constexpr JsonShape json_optional_shape() {
 }
 
 template <class T>
+inline constexpr bool kIsHashed = requires { typename T::hasher; };
+
+template <class T>
+inline constexpr bool kIsPlainVector = false;
+template <class Element>
+inline constexpr bool kIsPlainVector<std::vector<Element>> =
+    std::is_default_constructible_v<Element> && !std::is_same_v<Element, bool>;
+
+template <class T>
 constexpr JsonShape json_sequence_shape() {
   using Element = typename T::value_type;
   JsonShape shape{.kind = JsonShape::Kind::kSequence, .element = json_shape_of<Element>};
@@ -272,6 +282,20 @@ constexpr JsonShape json_sequence_shape() {
     elements.insert(elements.end(), std::move(element));
     return is_read;
   };
+  if constexpr (kIsPlainVector<T>) {
+    shape.engage = [](void* container) -> void* {
+      return &static_cast<T*>(container)->emplace_back();
+    };
+    shape.count = [](void* container, std::size_t& size) -> void* {
+      size = static_cast<T*>(container)->size();
+      return static_cast<T*>(container)->data();
+    };
+    shape.resize = [](void* container, std::size_t size) -> void* {
+      static_cast<T*>(container)->resize(size);
+      return static_cast<T*>(container)->data();
+    };
+  }
+  shape.is_hashed = kIsHashed<T>;
   shape.each = [](const void* container, JsonElementVisitor& visitor) {
     for (auto&& element : *static_cast<const T*>(container)) {
       if (!visitor.visit(nullptr, without_const<Element>(element))) {
@@ -288,6 +312,7 @@ constexpr JsonShape json_map_shape() {
   using Value = typename T::mapped_type;
   JsonShape shape{
       .kind = JsonShape::Kind::kMap, .key = json_shape_of<Key>, .element = json_shape_of<Value>};
+  shape.is_hashed = kIsHashed<T>;
   shape.clear = [](void* map) { static_cast<T*>(map)->clear(); };
   shape.add = [](void* map, JsonElementVisitor& visitor) {
     Key key{};
@@ -363,7 +388,11 @@ constexpr JsonShape make_json_shape() {
 
 template <class T>
 const JsonShape& json_shape_of() {
-  static constexpr JsonShape kShape = make_json_shape<T>();
+  static constexpr JsonShape kShape = [] {
+    JsonShape shape = make_json_shape<T>();
+    shape.footprint = sizeof(T);
+    return shape;
+  }();
   return kShape;
 }
 

@@ -107,6 +107,7 @@ struct JsonShape {
   nlohmann::json (*to_document)(const void* value) = nullptr;
 
   // kOptional: returns the value, which is created if there is none.
+  // kSequence, if it keeps its elements in an array: appends an element and returns it.
   void* (*engage)(void* optional) = nullptr;
   // kOptional: returns the value, or null.
   void* (*peek)(void* optional) = nullptr;
@@ -117,6 +118,15 @@ struct JsonShape {
   // kDecimal and kEpoch. The value consists of an int64_t, which is the number times 10^scale. A
   // kEpoch also has the fields of a kTime in nanoseconds, except for load() and store().
   int scale = 0;
+
+  // kSequence and kMap: adding the elements in their order can give another order.
+  bool is_hashed = false;
+  // kSequence, if it keeps its elements in an array. Both return the first element. count() also
+  // gives their number, and resize() keeps those that it can.
+  void* (*count)(void* container, std::size_t& size) = nullptr;
+  void* (*resize)(void* container, std::size_t size) = nullptr;
+
+  std::size_t footprint = 0;  // the sizeof of the type
 };
 
 // Whether a time is written as ISO 8601 text and never read from a number. The nanoseconds of

@@ -45,9 +45,16 @@ concept DescribedRow = !kIsOptional<T> && ReadsInPlace<T> && !ContextSerdeable<T
 
 template <class T>
 RowType row_type() {
-  if constexpr (DescribedRow<T>) {
-    return {&Serde<T>::json_shape(), []() -> void* { return new T{}; },
-            [](void* row) { std::default_delete<T>()(static_cast<T*>(row)); }};
+  if constexpr (DescribedRow<PlainOf<T>>) {
+    return {&Serde<PlainOf<T>>::json_shape(), []() -> void* { return new T(PlainOf<T>{}); },
+            [](void* value) { std::default_delete<T>()(static_cast<T*>(value)); },
+            [](void* value) -> void* {
+              if constexpr (kIsOptional<T>) {
+                return &**static_cast<T*>(value);
+              } else {
+                return value;
+              }
+            }};
   } else {
     return {};
   }
@@ -71,7 +78,8 @@ class SourceField {
     return reread_field(bytes.view(), field_, context);
   }
   void unpack(ByteView bytes) {
-    unpack_row(bytes, Serde<T>::json_shape(), field_.has_value() ? &*field_ : &field_.emplace(T{}));
+    unpack_row(bytes, Serde<PlainOf<T>>::json_shape(),
+               field_.has_value() ? &*field_ : &field_.emplace(PlainOf<T>{}));
   }
   void assign(PlainOf<T> value) { field_.emplace(std::move(value)); }
   // For a value that nothing reads.
@@ -138,7 +146,7 @@ class SourceReader : public SourceEntry {
     return key_.read(record.key, with_headers(key_context_, record.headers));
   }
   Status read_value(const RecordView& record, SourceField<V>& value) {
-    if constexpr (DescribedRow<V>) {
+    if constexpr (DescribedRow<PlainOf<V>>) {
       if (has_packed_rows_) {
         value.unpack(record.value.view());
         return {};
