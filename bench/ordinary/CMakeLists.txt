@@ -2,4 +2,5 @@
 add_executable(weir_ordinary latency.cc main.cc plain_jobs.cc special_jobs.cc)
 weir_compile_fast(weir_ordinary)
 weir_proto(ordinary bench/ordinary/order.proto)
+target_include_directories(weir_ordinary PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir_ordinary PRIVATE weir::main protobuf::libprotobuf weir_warnings)

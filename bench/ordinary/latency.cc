@@ -1,4 +1,4 @@
-#include "latency.h"
+#include "bench/ordinary/latency.h"
 
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/murmur2.h>

@@ -3,8 +3,8 @@
 //
 //   weir_ordinary JOB [OPTION]...       with the options of run_main()
 //   weir_ordinary latency ARGUMENT...   see latency.h
-#include "jobs.h"
-#include "latency.h"
+#include "bench/ordinary/jobs.h"
+#include "bench/ordinary/latency.h"
 
 #include <weir/main.h>
 

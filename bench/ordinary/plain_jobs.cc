@@ -1,5 +1,5 @@
 // Programs as a user writes them without reading about speed. Each writes the topic "out".
-#include "jobs.h"
+#include "bench/ordinary/jobs.h"
 #include "order.pb.h"
 
 #include <weir/runtime/words.h>

@@ -1,5 +1,5 @@
 // Programs that each depend on one optimization, such as the panes of hopping windows.
-#include "jobs.h"
+#include "bench/ordinary/jobs.h"
 
 #include <weir/state/json_serde.h>
 
