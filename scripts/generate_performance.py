@@ -41,7 +41,7 @@ JOBS = {
     "avro": "--alone",
     "nexmark": "--one-thread",
     "second-thread": "",
-    "ordinary": "--baseline-dir ../weir-0.6/build/bin",
+    "ordinary": "--baseline-dir ../weir-0.6/build/bin --latency-config weir.commit.early=immediately",
     "ordinary.special": "special --rounds 1 --baseline-dir ../weir-0.6/build/bin",
     "large-state": "--flink-share 0.125",
     "kafka-streams": "",

@@ -31,8 +31,8 @@ const std::array kProperties{
     Property<AppOptions>{
         .name = "weir.commit.early",
         .member = &AppOptions::early_commit,
-        .one_of = "auto,always,never",
-        .doc = "Commit at once at low traffic; auto: unless commit.interval.ms is set for stores."},
+        .one_of = "auto,always,immediately,never",
+        .doc = "Commit when the input is read; auto: unless commit.interval.ms is set for stores."},
     Property<AppOptions>{.name = "statestore.cache.max.bytes",
                          .member = &AppOptions::statestore_cache_max_bytes,
                          .min = 0,

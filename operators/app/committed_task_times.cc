@@ -22,11 +22,12 @@ InputTimes times_of(const CommittedInput& input) {
   if (!metadata.ok()) {
     return {};
   }
-  const auto progress =
-      metadata->order.empty() ? std::nullopt : internal::decode_input_progress(metadata->order);
-  InputTimes times = progress.has_value()
-                         ? InputTimes{progress->last.time, progress->next.time}
-                         : InputTimes{metadata->partition_time, metadata->partition_time};
+  const auto progress = internal::decode_input_progress(metadata->order);
+  InputTimes times =
+      progress.has_value() &&
+              *progress != internal::InputProgress{.next = {}, .passed = progress->passed}
+          ? InputTimes{progress->last.time, progress->next.time}
+          : InputTimes{metadata->partition_time, metadata->partition_time};
   if (input.lag == 0) {  // otherwise the partition time includes a record that was only queued
     times.processed = std::max(times.processed, metadata->partition_time);
   }

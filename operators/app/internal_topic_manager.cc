@@ -378,7 +378,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
       KnownTopics divided = known;
       WEIR_TRY_ASSIGN(const TopicPlan planned, divide_topics(inputs, divided));
       RecordedPlan record = record_of(planned, divided);
-      choose_pre_aggregations(plan_, migrator_.recorded(), record);
+      choose_pre_aggregations(plan_, migrator_.recorded(), record, options_.passes);
       return record;
     };
     WEIR_TRY_ASSIGN(split, migrator_.choose_splits(plan_, record_with));
@@ -388,7 +388,8 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   if (order == RepartitionOrder::kEventTime) {
     mark_ordered(plan_, next);
   }
-  NodeFactories factories = choose_pre_aggregations(plan_, migrator_.recorded(), next);
+  NodeFactories factories =
+      choose_pre_aggregations(plan_, migrator_.recorded(), next, options_.passes);
   next.allows_pauses = wants_pauses && !other.has_value();
   next.allows_origins = wants_origins && !other.has_value();
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));

@@ -30,7 +30,8 @@ bool awaits_release(const TaskOrder& order) {
 
 bool wants_frontier(Task* task) {
   const TaskOrder& order = *task->order();
-  return !order.gap().has_value() && (order.is_holding() || awaits_release(order));
+  return !order.follows_waves() && !order.gap().has_value() &&
+         (order.is_holding() || awaits_release(order));
 }
 
 bool is_paused_task(Task* task) {
@@ -144,6 +145,9 @@ Status OrderDriver::check() {
   }
   for (auto& [index, part] : parts_) {
     count_output(part);
+    if (part.check.is_running() && part.tasks.front()->order()->follows_waves()) {
+      part.check = FrontierCheck(board_.stages(part.plan.upstream));
+    }
     if (core_.peers().has_rivals() && std::ranges::any_of(part.tasks, wants_frontier)) {
       part.listens_since = part.listens_since.value_or(core_.now());
     } else {
@@ -230,7 +234,7 @@ void OrderDriver::update_tasks(Part& part) {
   count_output(part);
   for (Task* task : part.tasks) {
     TaskOrder& order = *task->order();
-    if (order.is_ready()) {
+    if (order.is_ready() || (order.follows_waves() && !order.is_paused())) {
       order.set_wait({});
     } else if (order.is_paused()) {
       order.set_wait(part.readers.wait());

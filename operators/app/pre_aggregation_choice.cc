@@ -10,7 +10,7 @@
 namespace weir::internal {
 namespace {
 
-// Partial aggregates must be drained before their columns change. Small applications are spared that.
+// As in version 0.6.
 constexpr std::int32_t kPreAggregatedPartitionsMin = 8;
 
 // Other operators before the topic may move timestamps, and those behind it may see its records or
@@ -27,10 +27,11 @@ bool is_only_stateful_step(const Plan& plan, NodeId window) {
 }
 
 bool wants_partials(const Plan& plan, NodeId window, const RecordedPlan& recorded,
-                    const RecordedPlan::Repartition& topic) {
+                    const RecordedPlan::Repartition& topic, PassSet passes) {
   const RecordedPlan::Repartition* const before = recorded.find_repartition(topic.topic);
   const bool is_wanted = before != nullptr ? before->value_layout.starts_with("partial<")
-                                           : topic.partitions >= kPreAggregatedPartitionsMin;
+                                           : passes.has(Pass::kPartialAggregates) &&
+                                                 topic.partitions >= kPreAggregatedPartitionsMin;
   // A window that is closed by a record instead of a stamp passes on the headers of that record.
   return is_wanted && topic.is_ordered &&
          plan_order(plan).nodes[window].role == ReleaseRole::kFollowsStamps &&
@@ -40,7 +41,7 @@ bool wants_partials(const Plan& plan, NodeId window, const RecordedPlan& recorde
 }  // namespace
 
 NodeFactories choose_pre_aggregations(const Plan& plan, const RecordedPlan& recorded,
-                                      RecordedPlan& next) {
+                                      RecordedPlan& next, PassSet passes) {
   NodeFactories chosen;
   for (NodeId window = 0; window < plan.nodes.size(); ++window) {
     const PlanNode& node = plan.nodes[window];
@@ -56,7 +57,8 @@ NodeFactories choose_pre_aggregations(const Plan& plan, const RecordedPlan& reco
     const auto topic = std::ranges::find(
         next.repartitions, internal_topic_name(next.application_id, reader.topics.front()),
         &RecordedPlan::Repartition::topic);
-    if (topic == next.repartitions.end() || !wants_partials(plan, window, recorded, *topic)) {
+    if (topic == next.repartitions.end() ||
+        !wants_partials(plan, window, recorded, *topic, passes)) {
       continue;
     }
     topic->value_layout = offer->ends.layout.value;

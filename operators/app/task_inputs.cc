@@ -103,6 +103,7 @@ TaskInputs::TaskInputs(AppCore& core)
 InputProgress TaskInputs::Input::progress() const {
   InputProgress current =
       task->order() == nullptr ? InputProgress() : task->order()->progress(fifo);
+  current.passed = task->passed(fifo).records;
   if (position() < cursor.end()) {
     current.cursor = cursor;
   }
@@ -127,6 +128,7 @@ CommittedOffset TaskInputs::Input::to_commit(bool is_closed) const {
 
 void TaskInputs::Input::start(Offset offset, LeaderEpoch epoch, InputProgress stored) {
   task->fifos().set_position(fifo, offset, epoch);
+  task->passed(fifo).records = stored.passed;
   if (task->order() != nullptr) {
     task->order()->start(fifo, offset, epoch, stored);
   }
@@ -517,8 +519,9 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
     mark_gone(block.assignment);
     return {};
   }
-  // With redriven records in the queue, the tasks resume from their last commit instead.
-  if (code == Errc::kOffsetOutOfRange && !redrives_.has_inserted(input.partition)) {
+  // With redriven or passed records in the queue, the tasks resume from their last commit instead.
+  if (code == Errc::kOffsetOutOfRange && !redrives_.has_inserted(input.partition) &&
+      input.task->pending_passed(input.fifo) == 0) {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, core_.backend().admin().offsets(input.partition));
     WEIR_TRY_ASSIGN(
         const Offset start,

@@ -32,7 +32,9 @@ bool may_omit_values(AppCore& core, std::size_t sub_topology) {
     return node.kind == NodeKind::kSource && is_only_counted(plan, node) &&
            std::ranges::count(sinks, node.topics.front()) > 0;
   };
-  if (!core.options().repartition_omits_values || std::ranges::none_of(plan.nodes, counts_sink)) {
+  if (!core.options().repartition_omits_values ||
+      !core.options().passes.has(Pass::kOmittedValues) ||
+      std::ranges::none_of(plan.nodes, counts_sink)) {
     return false;
   }
   if (core.peers().is_ordering() || !core.peers().has_groups()) {
@@ -317,8 +319,8 @@ bool TaskManager::wants_commit() const {
   return std::ranges::any_of(tasks_, &Task::wants_commit);
 }
 
-// Every task gets at least one slice. When the pacer limits the records of a commit, a store is
-// full or the turns are slow, the next call continues with the next task.
+// Every task gets at least one slice. When the pacer limits the records of a commit, a store or an
+// exchange is full or the turns are slow, the next call continues with the next task.
 Status TaskManager::process(CommitPacer& pacer) {
   const MonotonicTime round_end = core_.now() + std::chrono::seconds(1);
   for (std::size_t turn = 0; turn < tasks_.size() && pacer.room() > 0; ++turn) {
@@ -332,6 +334,7 @@ Status TaskManager::process(CommitPacer& pacer) {
     if (!task.holds_input() && task.is_ready() && task.fifos().lacks_input()) {
       task.enforced_counter().add(1);
     }
+    const bool awaited_readers = task.context().awaits_readers();
     const MonotonicTime began = core_.now();
     MonotonicTime now = began;
     for (std::size_t done = 0; done < kRecordsPerTurn && task.is_ready();) {
@@ -346,7 +349,7 @@ Status TaskManager::process(CommitPacer& pacer) {
       }
     }
     sampler_.end_turn(task, now - (has_punctuator ? entered : began));
-    if (now >= round_end ||
+    if (now >= round_end || task.context().awaits_readers() != awaited_readers ||
         std::ranges::any_of(task.stores(), &state::KeyValueStore::needs_early_commit)) {
       break;
     }

@@ -18,6 +18,10 @@ constexpr Duration kUnstableWarningInterval = std::chrono::seconds(10);
 constexpr Duration kTaskRetryInterval = std::chrono::milliseconds(100);
 // How long running tasks wait for a restore that has no records.
 constexpr Duration kRestoreWait = std::chrono::milliseconds(2);
+// How long a thread continues a wave before it fetches, or commits without the rest.
+constexpr Duration kWaveTimeMax = std::chrono::milliseconds(50);
+// A turn may only release results, and each stage of a wave may need one.
+constexpr int kWaveIdleTurnsMax = 8;
 
 // An interval that the user has chosen is kept. Idle time allows for one interval at each
 // repartition topic, so a longer transaction would look like idle input.
@@ -77,7 +81,8 @@ Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
       inputs_(core),
       pacer_(pacer_options(core.options())),
       release_pacer_({.commits_early = threads_commit_early(core.plan(), core.options()),
-                      .is_shared_log = core.backend().is_shared()}) {
+                      .is_shared_log = core.backend().is_shared(),
+                      .is_unlimited = core.options().early_commit == "immediately"}) {
   const std::string labels = fmt::format("thread=\"{}\"", index);
   const auto add = [&](const char* name, const Counter& counter, std::string_view help) {
     metric_handles_.push_back(core.metrics_registry().add(name, labels, counter, help));
@@ -87,10 +92,14 @@ Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
   add("weir_app_restored_records_total", restored_records_,
       "Changelog records restored into stores.");
   add("weir_app_revivals_total", revivals_, "Times that tasks were recreated after an error.");
+  add("weir_app_passed_records_total", waves_.passed_records(),
+      "Records that crossed a repartition in memory.");
   core.end_of_input().set_waker(index, [this] { inputs_.wake(); });
 }
 
 Worker::~Worker() {
+  metric_handles_.clear();
+  waves_.clear();
   core_.end_of_input().set_waker(index_, nullptr);
 }
 
@@ -279,6 +288,7 @@ Status Worker::init_task(Task& task) {
 }
 
 Status Worker::revoke(const std::set<TaskId>& ids) {
+  WEIR_TRY(leave_waves());
   for (Task* task : tasks_.tasks()) {
     if (ids.contains(task->id())) {
       WEIR_TRY(task->close());
@@ -345,6 +355,11 @@ bool Worker::has_uncommitted() const {
   return std::ranges::any_of(tasks_.tasks(), &Task::has_work) || inputs_.has_uncommitted();
 }
 
+// Whether it has fetched records that need no commit to be processed.
+bool Worker::has_records() const {
+  return std::ranges::any_of(tasks_.tasks(), &Task::is_ready) || waves_.is_waiting();
+}
+
 Duration Worker::poll_timeout(Duration timeout) const {
   if (tasks_.is_warming()) {
     return Duration::zero();
@@ -356,22 +371,21 @@ Duration Worker::poll_timeout(Duration timeout) const {
       timeout = std::chrono::milliseconds(std::max<Timestamp>(0, left));
     }
   }
-  timeout =
-      std::min(order_.limit(timeout), release_pacer_.next(pending_output(), core_.now()).wait);
+  timeout = std::min(order_.limit(waves_.limit(timeout)),
+                     release_pacer_.next(pending_output(), core_.now()).wait);
   return has_uncommitted() ? std::min(timeout, pacer_.wait_max(core_.now())) : timeout;
 }
 
 PendingOutput Worker::pending_output() const {
-  return {
-      .is_caught_up = inputs_.is_at_end() && std::ranges::none_of(tasks_.tasks(), &Task::is_ready),
-      .has_work =
-          std::ranges::any_of(tasks_.tasks(), &Task::has_work) || inputs_.has_awaited_progress(),
-      .is_buffered = committer_->has_plain_records()};
+  return {.is_caught_up = inputs_.is_at_end() && !has_records(),
+          .has_work = std::ranges::any_of(tasks_.tasks(), &Task::has_work) ||
+                      inputs_.has_awaited_progress(),
+          .is_buffered = committer_->has_plain_records()};
 }
 
 // Those who wait for a commit are a drain watch, or a writer that is paused.
 CommitPacer::Input Worker::input_state(std::uint64_t processed_before) const {
-  if (std::ranges::any_of(tasks_.tasks(), &Task::is_ready) || !inputs_.is_exhausted()) {
+  if (has_records() || !inputs_.is_exhausted()) {
     return pacer_.processed_total() > processed_before ? CommitPacer::Input::kBacklog
                                                        : CommitPacer::Input::kLive;
   }
@@ -397,21 +411,27 @@ Status Worker::publish_output_early() {
 
 Status Worker::process(Duration timeout) {
   WEIR_TRY(inputs_.poll(poll_timeout(timeout)));
-  WEIR_TRY(order_.check());
   const MonotonicTime began = core_.now();
   if (!std::ranges::any_of(tasks_.tasks(), &Task::has_work)) {
     pacer_.idle(began);
     busy_since_ = core_.environment().clock.now();
   }
+  WEIR_TRY(waves_.begin_wave(tasks_.tasks(), *committer_));
+  WEIR_TRY(order_.check());
   const std::uint64_t processed_before = pacer_.processed_total();
   WEIR_TRY(tasks_.process(pacer_));
+  WEIR_TRY(finish_wave(WaveDriver::Flush::kOrdered));
   pacer_.observe(input_state(processed_before));
   const MonotonicTime now = core_.now();
-  release_pacer_.observe(pacer_.processed_total(), now);
+  release_pacer_.observe(pacer_.processed_total());
   core_.time_monitor().observe(tasks_.tasks());
   const bool commits = tasks_.wants_commit() || committer_->wants_commit() ||
+                       waves_.wants_commit() ||
                        (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
   WEIR_TRY(commits ? commit() : publish_output_early());
+  if (commits) {
+    release_pacer_.committed();
+  }
   // After a restart, loading the stores gets as much time as processing.
   WEIR_TRY(tasks_.maintain(std::min(Duration(now - began), pacer_.until_due(core_.now()))));
   // The error may recur once the records are fetched again, or a store has loaded the same key.
@@ -422,8 +442,30 @@ Status Worker::process(Duration timeout) {
   return {};
 }
 
+// A task that wants a commit may have a full store, and then must not get further records.
+Status Worker::finish_wave(WaveDriver::Flush flush) {
+  const MonotonicTime deadline = core_.now() + kWaveTimeMax;
+  for (int idle_turns = 0; !tasks_.wants_commit() && idle_turns < kWaveIdleTurnsMax;) {
+    WEIR_TRY_ASSIGN(const bool is_ready, waves_.pass_on(flush));
+    if (!is_ready || core_.now() >= deadline) {
+      break;
+    }
+    const std::uint64_t processed_before = pacer_.processed_total();
+    WEIR_TRY(tasks_.process(pacer_));
+    idle_turns = pacer_.processed_total() == processed_before ? idle_turns + 1 : 0;
+  }
+  return {};
+}
+
+// A closed task can process no records, so those in memory come first.
+Status Worker::leave_waves() {
+  WEIR_TRY(finish_wave(WaveDriver::Flush::kAll));
+  return waves_.stop();
+}
+
 // Every caller relies on a commit that leaves nothing half released.
 Status Worker::commit() {
+  WEIR_TRY(finish_wave(WaveDriver::Flush::kAll));
   WEIR_TRY(commit_piece());
   while (std::ranges::any_of(tasks_.tasks(), &Task::continues_release)) {
     busy_since_ = core_.environment().clock.now();
@@ -438,6 +480,9 @@ Status Worker::commit() {
 
 Status Worker::commit_piece() {
   WEIR_TRY(tasks_.flush_results());
+  if (Status spilled = waves_.spill(); !spilled.ok()) {
+    return tasks_.explain(std::move(spilled).error());
+  }
   if (const auto& before_commit = core_.environment().before_commit) {
     WEIR_TRY(call_before_commit(before_commit));
   }
@@ -456,7 +501,6 @@ Status Worker::commit_piece() {
   inputs_.committed();
   order_.committed();
   pacer_.committed(core_.now());
-  release_pacer_.committed(core_.now());
   return {};
 }
 
@@ -464,6 +508,7 @@ Status Worker::commit_last() {
   if (tasks_.tasks().empty()) {
     return {};
   }
+  WEIR_TRY(leave_waves());
   // A task may have just loaded a paused release, which cannot continue once a processor is closed.
   if (std::ranges::any_of(tasks_.tasks(), &Task::continues_release)) {
     WEIR_TRY(commit());
@@ -532,6 +577,7 @@ void Worker::handle(Error error) {
 }
 
 void Worker::close_tasks(bool keep_stores) {
+  waves_.clear();
   order_.clear();
   inputs_.close();
   keep_stores ? tasks_.roll_back() : tasks_.close();

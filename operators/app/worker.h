@@ -9,6 +9,7 @@
 #include "operators/app/task_manager.h"
 #include "operators/app/task_membership.h"
 #include "operators/app/thread_stalls.h"
+#include "operators/app/wave_driver.h"
 #include "operators/commit/committer.h"
 
 #include <weir/runtime/lease_keeper.h>
@@ -50,8 +51,11 @@ class Worker final : public Runner {
   void lose_tasks();
   Status close_windows();
   Status process(Duration timeout);
+  Status finish_wave(WaveDriver::Flush flush);
+  Status leave_waves();
   Duration poll_timeout(Duration timeout) const;
   bool has_uncommitted() const;
+  bool has_records() const;
   PendingOutput pending_output() const;
   CommitPacer::Input input_state(std::uint64_t processed_before) const;
   Status publish_output_early();
@@ -84,6 +88,7 @@ class Worker final : public Runner {
   CommitPacer pacer_;
   ReleasePacer release_pacer_;
   OrderDriver order_{core_, index_, release_pacer_, [this] { inputs_.wake(); }};
+  WaveDriver waves_{core_};
   Timestamp busy_since_ = 0;  // wall-clock time, which the log uses for transaction timeouts
   FailureStreak failures_;
   MonotonicTime retry_at_{};

@@ -27,7 +27,7 @@ bool threads_commit_early(const Plan& plan, const AppOptions& options) {
 bool lanes_commit_early(const AppOptions& options) {
   return options.early_commit == "auto"
              ? options.commit_interval_ms == AppOptions().commit_interval_ms
-             : options.early_commit == "always";
+             : options.early_commit != "never";
 }
 
 Committer::Options committer_options(const Plan& plan, const AppOptions& options,

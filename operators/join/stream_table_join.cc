@@ -100,6 +100,7 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
   void receive_run(std::span<const RecordView> records, Flow& flow,
                    std::size_t& progress) override {
     flow.has_key_bytes = true;
+    const bool has_objects = flow.objects != nullptr && flow.objects->has_type(value_->type());
     RowPrefetcher rows(hashed_store_, records, RowPrefetcher::kWithValues);
     for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
          ++progress) {
@@ -111,8 +112,11 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
       begin_record(bytes, flow);
       flow.key_bytes = bytes.key;
       ErasedRecord record;
+      if (const void* const copy = has_objects ? flow.objects->take(bytes) : nullptr) {
+        record.value = flow.objects->copier->value_of(copy);
+      }
       if (decode(*key_, bytes.key, record.key, "key", flow) &&
-          decode(*value_, bytes.value, record.value, "value", flow)) {
+          (record.value != nullptr || decode(*value_, bytes.value, record.value, "value", flow))) {
         run(flow, [&] { return receive(record, flow); });
       }
     }

@@ -30,6 +30,8 @@ struct NodeRelease {
   // Its records may be far behind the stamps, as after a function that moves timestamps. It is
   // therefore advanced only to release something, and no longer once such a record has come.
   bool is_tentative = false;
+  // A record that is in order gives it nothing to release before what it withholds already.
+  bool releases_in_order = false;
 };
 
 // Which parts of a plan take part in event-time order (docs/adr/0017-event-time-order.md). Topics

@@ -1,9 +1,11 @@
 #include "operators/plan/release_plan.h"
 
+#include "operators/calendar/window_shape.h"
 #include "operators/plan/graph.h"
 #include "operators/plan/table_updates.h"
 #include "operators/plan/time_plan.h"
 
+#include <weir/operators/internal/window_node.h>
 #include <weir/operators/internal/window_plan.h>
 #include <weir/operators/lanes.h>
 
@@ -48,6 +50,7 @@ class ReleasePlanner {
     }
     for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
       order_.nodes[id].is_tentative = is_tentative(id);
+      order_.nodes[id].releases_in_order = releases_in_order(id);
       if (order_.nodes[id].role == ReleaseRole::kFollowsStamps) {
         order_.inexact.erase(id);
       }
@@ -216,6 +219,18 @@ class ReleasePlanner {
       ReleaseRole& own = order_.nodes[before].role;
       own = std::max(own, has_own_time(plan_.nodes[before]) ? role : ReleaseRole::kFeeds);
     }
+  }
+
+  // The first window of a sliding record may close before the second one of its predecessor.
+  bool releases_in_order(NodeId id) const {
+    const PlanNode& node = plan_.nodes[id];
+    const NodeRelease& release = order_.nodes[id];
+    std::vector<NodeId> before = upstream(plan_, id, kWithinTask);
+    std::erase(before, id);
+    return node.op == Operator::kWindow && node.withholds_results() &&
+           node.windows->shape->kind != WindowKind::kSliding && release.lag_ms == 0 &&
+           !release.is_tentative &&
+           !any_node(plan_, before, [](const PlanNode& other) { return !other.is_stateless(); });
   }
 
   // Timers and in_time_order() report a record that a keyed function has moved behind their time.

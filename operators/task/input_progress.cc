@@ -48,13 +48,14 @@ class ProgressReader {
   }
   // Empty if the bytes end here.
   ByteView take_origin() {
-    const std::uint64_t size = at_ == end_ ? 0 : take_unsigned();
+    const std::uint64_t size = is_at_end() ? 0 : take_unsigned();
     if (!is_valid() || size > static_cast<std::uint64_t>(end_ - at_)) {
       at_ = nullptr;
       return {};
     }
     return {std::exchange(at_, at_ + size), size};
   }
+  bool is_at_end() const { return at_ == end_; }
   bool is_valid() const { return at_ != nullptr; }
 
  private:
@@ -111,11 +112,15 @@ std::string encode_input_progress(const InputProgress& progress) {
     out.add_signed(step.key.offset.value());
   }
   const auto has_origin = [](const Cursor::Step& step) { return !step.key.origin.empty(); };
-  if (!progress.last_origin.empty() || std::ranges::any_of(progress.cursor.steps(), has_origin)) {
+  if (progress.passed != 0 || !progress.last_origin.empty() ||
+      std::ranges::any_of(progress.cursor.steps(), has_origin)) {
     out.add_origin(progress.last_origin);
     for (const Cursor::Step& step : progress.cursor.steps()) {
       out.add_origin(step.key.origin);
     }
+  }
+  if (progress.passed != 0) {
+    out.add_signed(progress.passed);
   }
   return out.bytes;
 }
@@ -144,6 +149,7 @@ std::optional<InputProgress> decode_input_progress(ByteView bytes) {
     step.key.origin = in.take_origin();
     progress.cursor.add(step);
   }
+  progress.passed = in.is_at_end() ? 0 : in.take_signed();
   return in.is_valid() ? std::optional(progress) : std::nullopt;
 }
 

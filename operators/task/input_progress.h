@@ -81,6 +81,8 @@ struct InputProgress {
   // More results with the stamp `last` follow. It is not encoded; progress_of() derives it.
   bool has_paused_release = false;
   std::string last_origin = {};  // the highest of the task's results with the stamp `last`
+  // The records that it has got in memory instead. Unlike the others, this needs no order.
+  std::int64_t passed = 0;
 
   friend bool operator==(const InputProgress&, const InputProgress&) = default;
 };

@@ -80,11 +80,28 @@ void OrderedInput::add(RecordBlock block) {
   merge_cursor();
 }
 
+void OrderedInput::pass(const Released& records) {
+  passed_ = records;
+  held_ += passed();
+  highest_ = std::max(highest_, records.places.back().stamp);
+}
+
+void OrderedInput::take_back() {
+  held_ -= passed();
+  passed_ = {};
+}
+
 Stamp OrderedInput::head_stamp() const {
+  if (passed() != 0) {
+    return passed_.places.front().stamp;
+  }
   return released_.empty() ? heap_.front().stamp : released_places_[taken_].stamp;
 }
 
 Timestamp OrderedInput::head_timestamp() const {
+  if (passed() != 0) {
+    return passed_.records.front().timestamp;
+  }
   return released_.empty() ? heap_.front().record->timestamp : released_[taken_].timestamp;
 }
 
@@ -116,6 +133,14 @@ void OrderedInput::advance_first_run() {
 }
 
 OrderedInput::Released OrderedInput::release(Stamp frontier) {
+  if (passed() != 0) {
+    const std::span<const Place> places = passed_.places;
+    const auto end = places.back().stamp < frontier
+                         ? places.end()
+                         : std::ranges::lower_bound(places, frontier, {}, &Place::stamp);
+    const auto count = static_cast<std::size_t>(end - places.begin());
+    return {passed_.records.first(count), places.first(count)};
+  }
   if (released_.empty()) {
     released_end_ = fetched_;
     while (released_.size() < kReleasedMax && !heap_.empty() && heap_.front().stamp < frontier) {
@@ -134,8 +159,12 @@ Cursor::Step OrderedInput::last_step() const {
 }
 
 void OrderedInput::take(std::size_t count) {
-  taken_ += count;
   held_ -= count;
+  if (passed() != 0) {
+    passed_ = {passed_.records.subspan(count), passed_.places.subspan(count)};
+    return;
+  }
+  taken_ += count;
   position_.reset();
   if (count != 0 && taken_ == released_.size()) {
     cursor_.add(last_step());

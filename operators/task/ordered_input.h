@@ -35,6 +35,13 @@ class OrderedInput {
   void start(Offset position, LeaderEpoch epoch, Cursor cursor);
   void add(RecordBlock block);
 
+  // Borrows sorted records that are not in the topic. They come first, and do not count toward
+  // position() or cursor(). Requires: empty().
+  void pass(const Released& records);
+  std::size_t passed() const { return passed_.records.size(); }
+  // Forgets those that are left.
+  void take_back();
+
   // After a restart, nothing may be released until the cursor's records are fetched again.
   bool is_refetching() const { return fetched_ < cursor_.end(); }
   bool empty() const { return held_ == 0; }
@@ -79,6 +86,7 @@ class OrderedInput {
   Cursor::Step last_step() const;
   void merge_cursor();
 
+  Released passed_;
   Blocks blocks_;
   Blocks spent_;  // all their records are released, but not all are taken
   std::vector<Run> heap_;

@@ -103,6 +103,39 @@ std::size_t PartitionGroup::add(std::size_t partition, RecordBlock block) {
   return left_out;
 }
 
+void PartitionGroup::pass(std::size_t partition, const RecordViews& records) {
+  Fifo& fifo = fifos_[partition];
+  WEIR_ASSERT(fifo.blocks.empty() && !records.empty());
+  RecordBlock& block = fifo.blocks.emplace_back();
+  block.leader_epoch = fifo.epoch;
+  block.records = records;
+  fifo.buffered = fifo.passed = records.size();
+  raise_time(fifo);
+}
+
+void PartitionGroup::take_back(std::size_t partition) {
+  if (Fifo& fifo = fifos_[partition]; fifo.passed != 0) {
+    fifo.buffered -= std::exchange(fifo.passed, 0);
+    fifo.blocks.pop_front();
+    fifo.head = 0;
+  }
+}
+
+const RecordView* PartitionGroup::latest(std::size_t partition, std::size_t count,
+                                         Offset end) const {
+  const RecordView* latest = nullptr;
+  std::size_t head = fifos_[partition].head;
+  for (const RecordBlock& block : fifos_[partition].blocks) {
+    for (const RecordView& record : std::span(block.records).subspan(std::exchange(head, 0))) {
+      if (count-- == 0 || record.offset >= end) {
+        return latest;
+      }
+      latest = latest == nullptr || record.timestamp >= latest->timestamp ? &record : latest;
+    }
+  }
+  return latest;
+}
+
 std::uint32_t PartitionGroup::Fifo::row_number_of(const RecordView& record) const {
   const auto found = std::ranges::lower_bound(row_numbers, record.offset, {},
                                               [](const auto& entry) { return entry.first; });
@@ -209,6 +242,7 @@ void PartitionGroup::take(std::size_t partition, std::size_t count) {
     }
     fifo.head += here;
     fifo.buffered -= here;
+    fifo.passed -= std::min(fifo.passed, here);
     count -= here;
     if (fifo.head == block.records.size()) {
       fifo.blocks.pop_front();
@@ -251,7 +285,7 @@ Offset PartitionGroup::position(std::size_t partition) const {
 
 Offset PartitionGroup::next_offset(std::size_t partition) const {
   const Fifo& fifo = fifos_[partition];
-  return fifo.blocks.empty() ? fifo.position : head_of(fifo).offset;
+  return fifo.blocks.empty() || fifo.passed != 0 ? fifo.position : head_of(fifo).offset;
 }
 
 LeaderEpoch PartitionGroup::leader_epoch(std::size_t partition) const {

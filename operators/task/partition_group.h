@@ -49,6 +49,12 @@ class PartitionGroup {
   // Takes a block with ok status. Returns how many records were left out for their timestamps;
   // their places are passed over.
   std::size_t add(std::size_t partition, RecordBlock block);
+  // Takes records that are not in the topic, and leave position() as it is. Requires: the FIFO is
+  // empty, and their timestamps are valid.
+  void pass(std::size_t partition, const RecordViews& records);
+  std::size_t passed(std::size_t partition) const { return fifos_[partition].passed; }
+  // Forgets those that are left.
+  void take_back(std::size_t partition);
   // The topic was deleted: nothing of it is waiting any more and its time starts again.
   void reset(std::size_t partition);
 
@@ -78,6 +84,11 @@ class PartitionGroup {
   std::span<const RecordView> front(std::size_t partition) const {
     return std::span(fifos_[partition].blocks.front().records).subspan(fifos_[partition].head);
   }
+  // Of the next `count` records below offset `end`, the last one with the highest timestamp; null if
+  // there is none.
+  const RecordView* latest(std::size_t partition, std::size_t count, Offset end) const;
+  // The position once all buffered records are processed.
+  Offset end(std::size_t partition) const { return fifos_[partition].position; }
   // The fraction of a millisecond of such a record.
   std::int32_t nanos_of(std::size_t partition, const RecordView& record) const {
     return fifos_[partition].time_of(record).nanos;
@@ -125,6 +136,7 @@ class PartitionGroup {
     std::deque<RecordBlock> blocks;  // none is used up
     std::size_t head = 0;            // index in the first block
     std::size_t buffered = 0;
+    std::size_t passed = 0;       // the rest of the first block, if that came through pass()
     std::size_t rank = SIZE_MAX;  // unless it is preferred
     bool awaited = false;
     bool is_blocked = false;

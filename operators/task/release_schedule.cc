@@ -28,6 +28,18 @@ Timestamp ReleaseSchedule::next_release() const {
   return std::max(next, add_or_max(order_.last().time, 1));
 }
 
+Timestamp ReleaseSchedule::quiet_until() const {
+  const Entry* follower = nullptr;
+  for (const Entry& entry : entries_) {
+    if (entry.clock->plan().role > ReleaseRole::kFeeds &&
+        (std::exchange(follower, &entry) != nullptr || !entry.clock->plan().releases_in_order)) {
+      return kNoTimestamp;
+    }
+  }
+  const Timestamp due = follower == nullptr || must_stop() ? INT64_MAX : next_release(*follower);
+  return due == INT64_MAX ? kNoTimestamp : due;
+}
+
 void ReleaseSchedule::publish() {
   order_.set_release(next_release());
 }

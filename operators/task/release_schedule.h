@@ -41,6 +41,10 @@ class ReleaseSchedule {
   bool release_until(Timestamp time);
   // Also advances the operators to `time`, for a record with that stamp.
   void advance_to(Timestamp time);
+  // After advance_to(): records in order and before this time need no further advance between them.
+  // Call catch_up() after them.
+  Timestamp quiet_until() const;
+  void catch_up() { advance_all(order_.last().time); }
   // Completes the advance that a paused release has interrupted before this entry.
   void continue_at(std::size_t entry) { advance_all(order_.last().time, entry); }
   // At the end of the input: releases the results of one step up to `until`, one release after the

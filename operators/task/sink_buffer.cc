@@ -1,3 +1,4 @@
+#include "operators/task/exchange.h"
 #include "operators/task/input_fractions.h"
 #include "operators/task/refused_timestamp.h"
 #include "operators/task/stamper.h"
@@ -79,26 +80,67 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
   if (!headers.empty()) {
     bytes_.append(headers.encoded());
   }
+  Entry entry{.begin = mark.begin,
+              .key_size = mark.key_end - mark.begin,
+              .value_size = value_end - mark.key_end,
+              .headers_size = bytes_.size() - value_end,
+              .timestamp = timestamp,
+              .header_count = header_count,
+              .partition = choose_partition(mark),
+              .key_is_null = mark.key_is_null,
+              .value_is_null = mark.value_is_null};
+  if (exchange_ != nullptr && pass(mark, entry)) {
+    return;
+  }
   if (const std::uint32_t added =
           stamper_ != nullptr ? stamper_->append_headers(timestamp, bytes_) : 0) {
-    header_count += added;
+    entry.header_count += added;
+    entry.headers_size = bytes_.size() - value_end;
     stamper_->count(bytes_.size() - mark.begin);
   }
-  const std::uint32_t partition = choose_partition(mark);
-  entries_.push_back({.begin = mark.begin,
-                      .key_size = mark.key_end - mark.begin,
-                      .value_size = value_end - mark.key_end,
-                      .headers_size = bytes_.size() - value_end,
-                      .timestamp = timestamp,
-                      .header_count = header_count,
-                      .partition = partition,
-                      .key_is_null = mark.key_is_null,
-                      .value_is_null = mark.value_is_null});
-  if (++counts_[partition] >= records_max_ || bytes_.size() >= kBytesMax || alone ||
+  entries_.push_back(entry);
+  if (++counts_[entry.partition] >= records_max_ || bytes_.size() >= kBytesMax || alone ||
       !share_.allows(bytes_.size() + (entries_.size() * (sizeof(Entry) + sizeof(RecordRef))))) {
     writer_ = mark.writer == nullptr ? std::string_view() : mark.writer->name;
     flush(entries_.size() == 1 ? &flow : nullptr);
   }
+}
+
+RecordRef SinkBuffer::record_of(const Entry& entry) const {
+  const ByteView key(bytes_.data() + entry.begin, entry.key_size);
+  const ByteView value(key.data() + key.size(), entry.value_size);
+  return {entry.key_is_null ? NullableBytes() : key, entry.value_is_null ? NullableBytes() : value,
+          entry.timestamp,
+          HeadersView({value.data() + value.size(), entry.headers_size}, entry.header_count)};
+}
+
+// Returns false if the record must go to the topic, which then has all earlier ones.
+bool SinkBuffer::pass(const SinkMark& mark, const Entry& entry) {
+  const RecordRef record = record_of(entry);
+  if (!exchange_->accepts(entry.partition, record)) [[unlikely]] {
+    Status spilled = std::exchange(exchange_, nullptr)->spill();
+    if (!spilled.ok()) {
+      task_.count_producer_error();
+      task_.fail(std::move(spilled).error().with_context(fmt::format("output topic '{}'", topic_)),
+                 FailureKind::kInfrastructure);
+    }
+    return false;
+  }
+  Exchange::Order order;
+  if (stamper_ != nullptr) {
+    order.place = stamper_->next_place(order.origin);
+  }
+  exchange_->add(entry.partition, record, ByteView(bytes_).substr(entry.begin), order, mark.object);
+  bytes_.resize(entry.begin);
+  ++sent_;
+  if (exchange_->is_full()) [[unlikely]] {
+    task_.set_awaits_readers(true);
+    task_.interrupt();
+  }
+  if (entry.key_is_null && sent_ % records_max_ == 0) {
+    keyless_partition_ = (keyless_partition_ + 1) % static_cast<std::uint32_t>(info_.partitions);
+  }
+  return true;
 }
 
 void SinkBuffer::flush() {
@@ -135,14 +177,7 @@ void SinkBuffer::flush(const Flow* flow) {
   }
   refs_.resize(entries_.size());
   for (const Entry& entry : entries_) {
-    RecordRef& ref = refs_[starts_[entry.partition]++];
-    const ByteView key(bytes_.data() + entry.begin, entry.key_size);
-    const ByteView value(key.data() + key.size(), entry.value_size);
-    ref.key = entry.key_is_null ? NullableBytes() : key;
-    ref.value = entry.value_is_null ? NullableBytes() : value;
-    ref.timestamp = entry.timestamp;
-    ref.headers =
-        HeadersView({value.data() + value.size(), entry.headers_size}, entry.header_count);
+    refs_[starts_[entry.partition]++] = record_of(entry);
   }
   std::size_t begin = 0;
   for (std::uint32_t p = 0; p < counts_.size(); ++p) {

@@ -99,8 +99,17 @@ void add_stamp_header(const Place& place, Timestamp timestamp, Headers& headers)
   headers.add(kStampHeaderName.substr(1), ByteView(encoded).substr(kStampHeaderName.size() + 1));
 }
 
-void append_origin_header(ByteView origin, std::string& headers) {
-  headers.append(kOriginHeaderName).append(1, static_cast<char>(2 * origin.size())).append(origin);
+void append_encoded_origin(ByteView origin, std::string& bytes) {
+  bytes.append(1, static_cast<char>(2 * origin.size())).append(origin);
+}
+
+std::uint32_t append_order_headers(const Place& place, ByteView origin, Timestamp timestamp,
+                                   std::string& headers) {
+  if (!origin.empty()) {
+    append_encoded_origin(origin, headers.append(kOriginHeaderName));
+  }
+  append_stamp_header(place, timestamp, headers);
+  return origin.empty() ? 1 : 2;
 }
 
 Place take_stamp_header(RecordView& record) {

@@ -74,8 +74,11 @@ struct Place {
 // Appends one encoded header. Requires: timestamp >= 0 and place.stamp.time >= 0.
 void append_stamp_header(const Place& place, Timestamp timestamp, std::string& headers);
 void add_stamp_header(const Place& place, Timestamp timestamp, Headers& headers);
-// Appends the encoded header that may precede that one. Requires: at most kOriginBytesMax bytes.
-void append_origin_header(ByteView origin, std::string& headers);
+// The same, after a header with `origin` unless that is empty. Returns the number of headers.
+std::uint32_t append_order_headers(const Place& place, ByteView origin, Timestamp timestamp,
+                                   std::string& headers);
+// As Place::encoded_origin. Requires: at most kOriginBytesMax bytes.
+void append_encoded_origin(ByteView origin, std::string& bytes);
 // Removes both headers from the record. Without them, the stamp is kUnstamped.
 Place take_stamp_header(RecordView& record);
 

@@ -58,23 +58,22 @@ class Stamper {
   // The next record gets `place`. Requires: current() returned it since the last commit.
   void backdate_next(const Place& place) { backdated_ = place; }
 
-  // Appends the headers and returns their number: none if the log is to choose the timestamp.
-  std::uint32_t append_headers(Timestamp timestamp, std::string& headers) {
+  // Call once for each record that is written. `origin` is valid until the next call.
+  Place next_place(ByteView& origin) {
     Place place = current();
     written_ = place.stamp;
     if (backdated_.has_value()) [[unlikely]] {
       place = *std::exchange(backdated_, std::nullopt);
     }
-    if (timestamp < 0) {
-      return 0;
-    }
-    const ByteView origin =
-        origins_.has_value() && place.stamp == written_ ? next_origin(*origins_) : ByteView();
-    if (!origin.empty()) {
-      append_origin_header(origin, headers);
-    }
-    append_stamp_header(place, timestamp, headers);
-    return origin.empty() ? 1 : 2;
+    origin = origins_.has_value() && place.stamp == written_ ? next_origin(*origins_) : ByteView();
+    return place;
+  }
+  // The same, but appends the headers and returns their number: none if the log is to choose the
+  // timestamp.
+  std::uint32_t append_headers(Timestamp timestamp, std::string& headers) {
+    ByteView origin;
+    const Place place = next_place(origin);
+    return timestamp < 0 ? 0 : append_order_headers(place, origin, timestamp, headers);
   }
   // Adds a stamped record of this size to the memory that readers need.
   void count(std::size_t bytes) { bytes_ += bytes + sizeof(RecordView) + sizeof(Place); }

@@ -353,16 +353,17 @@ void Task::reset_input(std::size_t index) {
   readers_[index].timestamps.forget_records();
 }
 
-void Task::admit(std::size_t index) {
+void Task::admit(std::size_t index, std::size_t wanted) {
   Reader& reader = readers_[index];
   // A task that holds its input must know how far in time it has fetched.
   const bool takes_all = !reader.timestamps.has_extractor() || holds_input();
-  while (!reader.staged.empty() && (takes_all || fifos_.buffered(index) == 0) &&
+  while (!reader.staged.empty() && (takes_all || fifos_.buffered(index) < wanted) &&
          !(has_outage_ && reader.timestamps.has_extractor())) {
     RecordContext context;
     context.topic = topic_in_program(&*parts_.plan, inputs_[index].topic);
     context.partition = inputs_[index].partition;
-    const auto records = reader.staged.front(takes_all ? SIZE_MAX : kAdmittedRecordsMax);
+    const std::size_t batch = wanted == 1 ? kAdmittedRecordsMax : wanted - fifos_.buffered(index);
+    const auto records = reader.staged.front(takes_all ? SIZE_MAX : batch);
     Status outage;
     const std::size_t count =
         reader.timestamps.assign(records, context, *parts_.clock, reader.fractions, outage);
@@ -414,7 +415,7 @@ void Task::take(const PartitionGroup::Run& run, std::size_t count) {
 }
 
 Error Task::stop_at(const PartitionGroup::Run& run, std::size_t failed) {
-  const Offset offset = run.records[failed].offset;
+  const Offset offset = run.records[failed].offset.plus(passed(run.partition).records);
   counters_.count_input(readers_[run.partition].source->id, failed + 1);
   take(run, failed);
   if (!context_.blames_record()) {
@@ -455,10 +456,15 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   context_.begin_run();
   Reader& reader = readers_[run.partition];
   reader.is_unread = false;
+  flow.passed_before = reader.passed.records;
+  flow.objects = pending_passed(run.partition) != 0 ? &reader.passed.objects : nullptr;
   times_.set_finished(false);
   std::size_t accepted = 0;
   if (!run_users_code([&] { accepted = consume(run, flow); })) {
     return stop_at(run, progress_);
+  }
+  if (flow.objects != nullptr) {
+    context_.set_source_value({});  // the exchange may free that object
   }
   if (context_.failed()) {
     return stop_at(run, progress_ == 0 ? 0 : progress_ - 1);
@@ -537,17 +543,6 @@ bool Task::inherit_partition_time(const PartitionGroup::Run& run) {
   return time > 0;
 }
 
-Status Task::release_before(const std::optional<PartitionGroup::Run>& run) {
-  run_users_code([&] {
-    if (run.has_value()) {
-      release_schedule_->advance_to(order_->places().front().stamp.time);
-    } else if (release_schedule_->release_until(order_->settled_time())) {
-      has_work_ = true;
-    }
-  });
-  return status_in("releasing results");
-}
-
 // Processes the run up to the next timer or punctuation. Returns 0 if the task needs a commit first.
 Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
   has_work_ = true;
@@ -601,9 +596,12 @@ Result<std::size_t> Task::process(std::size_t records_max) {
     if (!run.has_value()) {
       break;
     }
-    WEIR_TRY_ASSIGN(const std::size_t count, process_next(*run));
+    WEIR_TRY_ASSIGN(const std::size_t count,
+                    release_schedule_ == nullptr
+                        ? process_next(*run)
+                        : process_until_release(*run, records_max - processed));
     processed += count;
-    if (count == 0 || ends_turn() || context_.timer().step()) {
+    if (count == 0 || ends_turn() || context_.awaits_readers() || context_.timer().step()) {
       break;
     }
   }
@@ -740,6 +738,25 @@ void Task::flush_caches(bool early) {
   for (const Step& step : steps_) {
     flush(step, early);
   }
+}
+
+Status Task::flush_early(std::span<const NodeId> nodes) {
+  start_timer();
+  run_users_code([&] {
+    for (const Step& step : steps_) {
+      if (std::ranges::binary_search(nodes, step.id)) {
+        flush(step, true);
+      }
+    }
+    if (release_schedule_ != nullptr && !context_.failed()) {
+      release_schedule_->publish();
+    }
+  });
+  if (order_ != nullptr) {
+    order_->stamper().committed();
+  }
+  WEIR_TRY(status_in("results left its stores"));
+  return flush_sinks();
 }
 
 Status Task::flush_results() {

@@ -28,6 +28,7 @@
 #include <weir/runtime/backend.h>
 #include <weir/state/key_value_store.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -119,6 +120,29 @@ class Task final : private ProcessorHost {
   std::size_t buffered(std::size_t index) const {
     return fifos_.buffered(index) + readers_[index].staged.size();
   }
+  bool has_buffered() const {
+    return !fifos_.empty() ||
+           std::ranges::any_of(readers_, [](const Reader& one) { return one.staged.size() != 0; });
+  }
+  // Extracts the timestamps of an input's next records, up to this many.
+  void look_ahead(std::size_t index, std::size_t records) { admit(index, records); }
+  // What an input has got in memory (PassedInput).
+  struct Passed {
+    std::int64_t records = 0;    // before the present delivery
+    PassedObjects objects = {};  // of that delivery
+  };
+  Passed& passed(std::size_t index) { return readers_[index].passed; }
+  std::size_t pending_passed(std::size_t index) const {
+    const OrderedInput* const ordered = ordered_input(index);
+    return ordered == nullptr ? fifos_.passed(index) : ordered->passed();
+  }
+  // See SinkBuffer. `topic` is named as in the plan.
+  void set_exchange(const std::string& topic, Exchange* exchange) {
+    sinks_.at(topic)->set_exchange(exchange);
+  }
+  // See TaskContext.
+  void set_awaits_readers(bool awaits) { context_.set_awaits_readers(awaits); }
+  FutureGuard& future() { return context_.future(); }
   // Restore them before init().
   OperatorTimes& times() { return times_; }
   // The records of its inputs that were not fetched yet.
@@ -141,7 +165,8 @@ class Task final : private ProcessorHost {
     if (!outage().ok()) {
       return parts_.clock->monotonic() >= retry_.due();
     }
-    return order_ == nullptr ? fifos_.is_ready() : order_->is_ready();
+    return !context_.awaits_readers() &&
+           (order_ == nullptr ? fifos_.is_ready() : order_->is_ready());
   }
   // The serde outage for which the task waits; ok if there is none. process() tries again.
   const Status& outage() const { return retry_.status(); }
@@ -184,6 +209,11 @@ class Task final : private ProcessorHost {
   Status continue_release();
   // Empties the record caches, upstream stores first, and hands all output to the sink.
   Status flush_results();
+  // The same for the buffers of these nodes, which are sorted, without ending the commit. Readers
+  // may then pass the task's last stamp.
+  Status flush_early(std::span<const NodeId> nodes);
+  // It has yet to complete a release.
+  bool is_releasing() const;
 
   // See TaskContext.
   void set_catching_up(bool catching_up) { context_.set_catching_up(catching_up); }
@@ -231,7 +261,8 @@ class Task final : private ProcessorHost {
     bool is_internal = false;
     const PlanNode* node = nullptr;
     NodeId id = 0;
-    const std::string* planned_topic = nullptr;  // as named in the plan
+    const std::string* planned_topic = nullptr;   // as named in the plan
+    state::KeyValueStore* keyed_store = nullptr;  // of a keyed function that gets its records
   };
   struct Reader {
     const Source* source;
@@ -240,6 +271,7 @@ class Task final : private ProcessorHost {
     InputFractions fractions;
     bool is_unread = false;  // no record of the partition has ever been processed
     StagedRecords staged = {};
+    Passed passed = {};
   };
   struct Step {
     NodeId id = 0;
@@ -276,8 +308,8 @@ class Task final : private ProcessorHost {
   void start_timer();
   Status prepare_outputs();
   void enqueue(std::size_t index, RecordBlock block);
-  // Extracts the timestamps of the next staged records, if the input's FIFO needs them.
-  void admit(std::size_t index);
+  // Extracts the timestamps of the next staged records, if the input's FIFO has fewer than `wanted`.
+  void admit(std::size_t index, std::size_t wanted = 1);
   void begin_outage(Error outage, std::size_t index, Offset offset);
   Status retry_after_outage();
   // The only place where a user's exception arrives that no node answered for. False: one did, and
@@ -318,7 +350,6 @@ class Task final : private ProcessorHost {
   bool is_idle() const;
   Status advance_idle_time();
   void advance(const Step& step, Timestamp time);
-  bool is_releasing() const;
   Status begin_closing(const Closing& closing);
   Status continue_advance(std::string_view activity);
   void set_closing(bool is_closing);
@@ -335,6 +366,7 @@ class Task final : private ProcessorHost {
   bool inherit_partition_time(const PartitionGroup::Run& run);
   Status release_before(const std::optional<PartitionGroup::Run>& run);
   Result<std::size_t> process_next(PartitionGroup::Run run);
+  Result<std::size_t> process_until_release(PartitionGroup::Run run, std::size_t records_max);
   void take(const PartitionGroup::Run& run, std::size_t count);
   void note_time_source(std::size_t input, std::span<const RecordView> records, Timestamp time);
   void warn_if_ahead();

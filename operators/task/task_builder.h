@@ -51,8 +51,21 @@ class Task::Builder final : public Wiring, public TaskWiring {
     for (const std::string& topic : task_.parts_.plan->nodes[id].topics) {
       const Plan& plan = *task_.parts_.plan;
       task_.sources_.push_back({topic_on_log(plan, task_.parts_.application_id, topic), &entry,
-                                plan.is_repartition_topic(topic), &plan.nodes[id], id, &topic});
+                                plan.is_repartition_topic(topic), &plan.nodes[id], id, &topic,
+                                keyed_store_after(plan.nodes[id])});
     }
+  }
+  // Timers would interrupt the runs whose rows are prefetched.
+  state::KeyValueStore* keyed_store_after(const PlanNode& source) {
+    const Plan& plan = *task_.parts_.plan;
+    for (const NodeId child : source.children) {
+      const PlanNode& node = plan.nodes[child];
+      if (node.op == Operator::kKeyedFunction && node.stores.size() == 1 &&
+          plan.store(node.stores.front()).is_keyed_by_record) {
+        return &store(node.stores.front()).store();
+      }
+    }
+    return nullptr;
   }
 
   // Call after node `id` was made.

@@ -52,6 +52,19 @@ void TaskOrder::add(std::size_t input, RecordBlock block) {
   accept_offer();
 }
 
+void TaskOrder::pass(std::size_t input, const OrderedInput::Released& records) {
+  inputs_[input].held.pass(records);
+  seen_ = std::max(seen_, records.places.back().stamp.time);
+}
+
+void TaskOrder::take_back(std::size_t input) {
+  OrderedInput& held = inputs_[input].held;
+  if (held.passed() != 0) {
+    frontier_ = std::min(frontier_, held.head_stamp());
+    held.take_back();
+  }
+}
+
 void TaskOrder::observe(std::span<const RecordView> records) {
   if (options_.holds || options_.shares_time) {
     for (const RecordView& record : records) {
@@ -161,7 +174,7 @@ std::optional<TaskOrder::Choice> TaskOrder::choose() const {
   if (is_awaiting()) {
     return std::nullopt;
   }
-  const Stamp direct_frontier = !options_.holds || has_unstamped_head() ? kStampMax : frontier_;
+  const Stamp direct_frontier = !options_.holds || has_unstamped_head() ? wave_end_ : frontier_;
   std::optional<Choice> choice;
   for (const std::size_t index : tie_order_) {
     const std::optional<Stamp> key = head_key(index, direct_frontier);
@@ -186,7 +199,8 @@ Timestamp TaskOrder::settled_time() const {
   if (is_awaiting()) {
     return kNoTimestamp;
   }
-  return frontier_.tie == 0 ? frontier_.time - 1 : frontier_.time;
+  const Stamp end = std::min(frontier_, wave_end_);
+  return end.tie == 0 ? end.time - 1 : end.time;
 }
 
 // Of the next thing that the task can do.
@@ -203,11 +217,12 @@ std::optional<Stamp> TaskOrder::next_stamp() const {
 // The stamp of an unstamped record is not committed, so the readers cannot come up to it.
 bool TaskOrder::is_ready() const {
   const std::optional<Stamp> next = next_stamp();
-  return next.has_value() && last_ <= limit_ && (*next <= limit_ || has_unstamped_head());
+  return next.has_value() && last_ <= limit_ && last_ < wave_end_ &&
+         (*next <= limit_ || has_unstamped_head());
 }
 
 bool TaskOrder::is_paused() const {
-  return limit_ != kStampMax && !is_ready() && next_stamp().has_value();
+  return limit_ != kStampMax && last_ < wave_end_ && !is_ready() && next_stamp().has_value();
 }
 
 Result<std::optional<PartitionGroup::Run>> TaskOrder::next(std::size_t records_max) {
@@ -243,6 +258,26 @@ PartitionGroup::Run TaskOrder::next_ordered(const Choice& choice, std::size_t re
   }
   places_ = places.first(count);
   return {choice.input, records.first(count)};
+}
+
+bool TaskOrder::extend(PartitionGroup::Run& run, Timestamp until, std::size_t records_max) {
+  Input& input = inputs_[run.partition];
+  if (!input.options.is_ordered || inputs_.size() != 1 || places_.front().stamp.time < last_.time ||
+      places_.front().stamp.time >= until) {
+    return false;
+  }
+  const auto [records, places] = input.held.release(frontier_);
+  std::size_t count = 0;
+  while (count < std::min(records.size(), records_max) && places[count].stamp.time < until &&
+         places[count].stamp.time == records[count].timestamp) {
+    ++count;
+  }
+  if (count <= run.records.size()) {
+    return false;
+  }
+  places_ = places.first(count);
+  run.records = records.first(count);
+  return true;
 }
 
 // Of records without a stamp: those of a direct input, and those that an older version wrote.
@@ -343,21 +378,26 @@ void TaskOrder::advance_to(Stamp stamp) {
   stamper_.raise({.stamp = stamp});
 }
 
-InputProgress TaskOrder::progress(std::size_t input) const {
+Stamp TaskOrder::next_of(std::size_t input) const {
   const Input& of = inputs_[input];
-  InputProgress progress{.next = last_.successor(), .last = last_};
+  Stamp next = last_.successor();
   // An old head that waits for its parent would hold the frontier back until the writer is paused.
   while (const std::optional<std::size_t> blocker = fifos_.blocker(input)) {
     input = *blocker;
   }
   if (of.options.is_ordered) {
-    progress.next = of.held.empty() ? frontier_ : std::min(frontier_, of.held.head_stamp());
-    progress.cursor = of.held.cursor();
+    next = of.held.empty() ? frontier_ : std::min(frontier_, of.held.head_stamp());
   } else if (fifos_.buffered(input) != 0) {
-    progress.next =
-        stamp_of_input(key_of(input, fifos_.front(input).front(), of.options.source), last_);
+    next = stamp_of_input(key_of(input, fifos_.front(input).front(), of.options.source), last_);
   }
-  progress.next = std::max({progress.next, last_, of.committed_next});
+  return std::max({next, last_, of.committed_next});
+}
+
+InputProgress TaskOrder::progress(std::size_t input) const {
+  InputProgress progress{.next = next_of(input), .last = last_};
+  if (inputs_[input].options.is_ordered) {
+    progress.cursor = inputs_[input].held.cursor();
+  }
   if (const Origins* const origins = stamper_.origins()) {
     progress.last_origin = origins->last(last_);
   }
@@ -378,7 +418,7 @@ std::size_t TaskOrder::held_records() const {
 
 void TaskOrder::committed() {
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
-    inputs_[i].committed_next = progress(i).next;
+    inputs_[i].committed_next = next_of(i);
   }
   uncommitted_records_ = 0;
   stamper_.committed();

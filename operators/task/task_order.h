@@ -60,6 +60,9 @@ class TaskOrder {
   }
   // Takes a block of an ordered input.
   void add(std::size_t input, RecordBlock block);
+  // See OrderedInput. The frontier returns to the first record that is taken back.
+  void pass(std::size_t input, const OrderedInput::Released& records);
+  void take_back(std::size_t input);
   // Announces the records of a direct input.
   void observe(std::span<const RecordView> records);
   // Whether an ordered input should not be fetched for now.
@@ -93,12 +96,20 @@ class TaskOrder {
     limit_ = limit;
     turn_bytes_ = turn_bytes;
   }
+  // A task that does not hold its input stops before this stamp, so that the exchanges can empty.
+  void set_wave_end(Stamp end) { wave_end_ = options_.holds ? kStampMax : end; }
+  // Whether its frontier comes from the tasks of its thread, instead of the commits in the log.
+  void set_follows_waves(bool follows) { follows_waves_ = follows; }
+  bool follows_waves() const { return follows_waves_; }
   bool ends_turn() const { return stamper_.bytes() > turn_bytes_; }
   bool is_ready() const;
   // Only the limit keeps it from being ready.
   bool is_paused() const;
   // The next records, if the frontier allows it. Errors: as PartitionGroup::next().
   Result<std::optional<PartitionGroup::Run>> next(std::size_t records_max);
+  // Adds the following records of an ordered input to that run, while they have the time of their
+  // stamps and that is before `until`. Returns whether it added any.
+  bool extend(PartitionGroup::Run& run, Timestamp until, std::size_t records_max);
   // Those of the run that next() returned.
   std::span<const Place> places() const { return places_; }
   // Its results are stamped by places()[progress] until take(). Borrows `progress`.
@@ -117,6 +128,12 @@ class TaskOrder {
 
   Stamper& stamper() { return stamper_; }
   Stamp last() const { return last_; }
+  // The stamp of a record in the FIFO of a direct input, unless it is out of order.
+  Stamp key_of(std::size_t input, const RecordView& record) const {
+    return key_of(input, record, inputs_[input].options.source);
+  }
+  // As InputProgress::next.
+  Stamp next_of(std::size_t input) const;
   InputProgress progress(std::size_t input) const;
   std::size_t held_records() const;
   // The records of ordered inputs that were processed since the last commit.
@@ -174,6 +191,8 @@ class TaskOrder {
   std::optional<Offer> offer_;
   Stamp limit_ = kStampMax;
   std::size_t turn_bytes_ = SIZE_MAX;
+  Stamp wave_end_ = kStampMax;
+  bool follows_waves_ = false;
   Stamp last_ = kUnstamped;
   Timestamp seen_ = kNoTimestamp;
   Timestamp release_ = INT64_MAX;

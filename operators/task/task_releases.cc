@@ -18,6 +18,30 @@ void Task::advance(const Step& step, Timestamp time) {
   flush(step, true);
 }
 
+Status Task::release_before(const std::optional<PartitionGroup::Run>& run) {
+  run_users_code([&] {
+    if (run.has_value()) {
+      release_schedule_->advance_to(order_->places().front().stamp.time);
+    } else if (release_schedule_->release_until(order_->settled_time())) {
+      has_work_ = true;
+    }
+  });
+  return status_in("releasing results");
+}
+
+// A run otherwise ends with its millisecond, so that the operators can be advanced.
+Result<std::size_t> Task::process_until_release(PartitionGroup::Run run, std::size_t records_max) {
+  Timestamp until = kNoTimestamp;
+  run_users_code([&] { until = release_schedule_->quiet_until(); });
+  const bool is_extended = order_->extend(run, until, records_max);
+  WEIR_TRY_ASSIGN(const std::size_t count, process_next(run));
+  if (is_extended) {
+    run_users_code([&] { release_schedule_->catch_up(); });
+  }
+  WEIR_TRY(status_in("releasing results"));
+  return count;
+}
+
 bool Task::is_releasing() const {
   return release_pauses_.is_pending() || rest_of_advance_.has_value();
 }

@@ -1,4 +1,5 @@
 #include "operators/task/refused_timestamp.h"
+#include "operators/task/row_loader.h"
 #include "operators/task/task.h"
 
 #include <weir/runtime/logger.h>
@@ -33,8 +34,12 @@ std::size_t Task::consume(const PartitionGroup::Run& run, Flow& flow) {
   flow.is_untimed = is_untimed(run);
   flow.fractions = reader.fractions.is_needed() ? &reader.fractions : nullptr;
   if (const std::size_t timed = records_with_own_time(run, flow); timed > 0) [[likely]] {
-    entry.consume(run.records.first(timed), flow, progress_);
-    return timed;
+    std::span<const RecordView> records = run.records.first(timed);
+    if (reader.source->keyed_store != nullptr) {
+      records = prefetch_rows(*reader.source->keyed_store, records);
+    }
+    entry.consume(records, flow, progress_);
+    return records.size();
   }
   const std::span<const RecordView> untimed = reader.timestamps.untimed(run.records);
   if (untimed.empty()) {

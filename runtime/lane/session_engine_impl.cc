@@ -25,6 +25,7 @@ constexpr Duration kLeasePoll = std::chrono::milliseconds(5);
 constexpr Duration kWaitingPoll = std::chrono::milliseconds(20);
 // An early commit waits so long for unfinished records, so that those of one fetch share it.
 constexpr Duration kUnfinishedWait = std::chrono::milliseconds(2);
+constexpr std::uint64_t kUnfinishedRecordsMax = 100;
 
 // Held records may take one half, and tenants' backlogs the other. Effects that wait for a
 // transaction get what they leave.
@@ -280,7 +281,7 @@ void SessionEngineImpl::apply_pauses() {
   send_messages();
   // A report is worth a wake-up when the poll cannot find anything by itself.
   const bool may_commit_early =
-      parts_.release_pacer != nullptr && !parts_.release_pacer->is_busy(now());
+      parts_.release_pacer != nullptr && parts_.release_pacer->is_trickle(now());
   wants_wakeup_.store(
       may_commit_early || std::find(paused_.begin(), paused_.end(), true) != paused_.end() ||
           !commit_.empty() || dispatcher_.spilled() > 0 || dispatcher_.holds_workers(),
@@ -331,7 +332,7 @@ Status SessionEngineImpl::step_commit() {
   WEIR_TRY(continue_commit());
   const std::uint64_t finished = dispatcher_.counters().terminal;
   if (parts_.release_pacer != nullptr && finished != finished_at_commit_) {
-    parts_.release_pacer->observe(finished, now());
+    parts_.release_pacer->observe(finished);
     finished_since_ = finished_since_.value_or(now());
   }
   if (!commit_.empty() || !lease_.is_held()) {
@@ -359,8 +360,7 @@ Duration SessionEngineImpl::until_early_commit() const {
     }
     unfinished += dispatcher_.tracker(assignment_[index]).unfinished();
   }
-  const PendingOutput output{.is_caught_up = unfinished <= ReleasePacer::kRecordsMax,
-                             .has_work = true};
+  const PendingOutput output{.is_caught_up = unfinished <= kUnfinishedRecordsMax, .has_work = true};
   const Duration wait = parts_.release_pacer->next(output, now()).wait;
   return unfinished == 0 ? wait
                          : std::max<Duration>(wait, *finished_since_ + kUnfinishedWait - now());
@@ -408,6 +408,8 @@ SessionEngineImpl::WrittenCommit SessionEngineImpl::write_commit() {
   dispatcher_.finish_commit(result, now() - began);
   if (is_commit_early_) {
     parts_.release_pacer->released(began, now());
+  } else if (parts_.release_pacer != nullptr) {
+    parts_.release_pacer->committed();
   }
   ++(status.ok() ? commits_ : commit_failures_);
   bool is_worth_repeating = false;

@@ -329,7 +329,8 @@ def state_cleanup(rig):
 def repartition_purge(rig):
     rig.weir("topic", "create", "lines")
     rig.weir("produce", "lines", stdin="word\n")
-    rig.spawn(Path(BIN, "word_count"), "--data", rig.data, "--quiet", "--config", *rig.program_settings)
+    rig.spawn(Path(BIN, "word_count"), "--data", rig.data, "--quiet", "--threads", "2",  # one would not use the topic
+              "--config", *rig.program_settings)
     rig.wait_until(lambda: re.search(rb"-repartition 0 [1-9]", read(rig.data / "log/log-start-offset-checkpoint")))
 
 

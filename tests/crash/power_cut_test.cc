@@ -38,10 +38,11 @@ class Machine {
   explicit Machine(std::uint64_t seed)
       : rng_(seed),
         purges_(rng_.chance(1, 4)),
+        has_waves_(rng_.chance(1, 2)),
         store_mode_(rng_.chance(1, 4) ? "direct" : "hot"),
         files_(MemoryFileSystem::Options{.seed = seed}),
         executor_(clock_),
-        ledger_({.state_dir = kStateDirectory, .purges = purges_}) {}
+        ledger_({.state_dir = kStateDirectory, .purges = purges_, .has_waves = has_waves_}) {}
 
   MemoryFileSystem& files() { return files_; }
   const Ledger& ledger() const { return ledger_; }
@@ -97,6 +98,9 @@ class Machine {
     options.commit_interval_ms = 10;
     options.checkpoint_interval_ms = 30;
     options.repartition_purge_interval_ms = purges_ ? 40 : 1'000'000'000;
+    if (!has_waves_) {
+      options.passes = options.passes.without(internal::Pass::kWaves);
+    }
     app_ = std::make_unique<App>(word_pipeline(), options, backend_.emplace(*log_),
                                  Environment{clock_, files_, executor_});
     return app_->start();
@@ -128,6 +132,7 @@ class Machine {
 
   Rng rng_;
   const bool purges_;
+  const bool has_waves_;
   const std::string store_mode_;
   ManualClock clock_;
   MemoryFileSystem files_;

@@ -110,6 +110,7 @@ Status Deployment::create_process_ids(const AppOptions& options) {
 Status Deployment::start(const std::string& name, const Settings& settings, Fate fate) {
   WEIR_TRY_ASSIGN(AppOptions options, AppOptions::parse(settings));
   options.state_dir = "/" + name;
+  options.passes = options_.passes;
   options.manual_stepping = !options_.has_threads;
   if (options.manual_stepping) {
     options.max_poll_interval_ms = options_.is_interrupted ? kInterruptedPollIntervalMs : 3000;
@@ -178,6 +179,11 @@ Status Deployment::run(Instance& instance, const std::function<Status()>& work) 
 }
 
 void Deployment::on_call(Instance& instance, InterruptedBackend::Call call) {
+  if (call != InterruptedBackend::Call::kRead && instance.calls_left > 0 &&
+      --instance.calls_left == 0) {
+    instance.backend->die();
+    return;
+  }
   // Reads are far more frequent than the calls of a commit.
   constexpr std::array<std::uint32_t, 3> kOdds{150, 30, 6};
   if (!instance.is_running || is_in_call_ ||

@@ -42,6 +42,7 @@ class Deployment final : public Backend {
     // Other instances run inside the calls that an instance makes to the log. Not with threads.
     bool is_interrupted = false;
     bool is_shared = false;  // the log claims that other processes use it, as Kafka does
+    internal::PassSet passes = {};
     // Runs in each step, after the instances and before the log's own work.
     std::function<Status()> each_step = {};
     // If set, each instance also runs the session processor that it opens. Not with threads.
@@ -61,6 +62,7 @@ class Deployment final : public Backend {
     std::unique_ptr<App> app;
     std::unique_ptr<SessionProcessor> sessions;
     Fate fate = Fate::kLives;
+    int calls_left = 0;       // see kill_at()
     bool is_running = false;  // the caller is inside one of its functions
 
     bool is_dead() const { return backend != nullptr && backend->is_dead(); }
@@ -76,6 +78,8 @@ class Deployment final : public Backend {
   void crash(const std::string& name);
   // Steps until the instance has met its fate.
   Status interrupt(const std::string& name, Fate fate);
+  // The instance dies in that one of its next writes and commits, counted from 1.
+  void kill_at(const std::string& name, int call) { instances_.at(name).calls_left = call; }
   const std::map<std::string, Instance>& instances() const { return instances_; }
 
   Status step(std::int64_t steps = 1);

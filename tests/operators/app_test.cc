@@ -427,6 +427,7 @@ TEST(App, EmptiesRepartitionTopicsUpToTheCommit) {
   make_topics_with_text(world, 1);
   AppOptions options = world.options();
   options.repartition_purge_interval_ms = 50;
+  options.passes = test::kWithoutWaves;
   const std::unique_ptr<App> app = world.make_app(word_count(), options);
   ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
   world.produce_lines({"one more"});
@@ -508,15 +509,9 @@ TEST(App, CommitsWhatItProcessedWhenItIsStopped) {
   ASSERT_TRUE(app->start().ok());
   world.produce_lines({"a", "b"});
   ASSERT_EQ(step_until(world, *app, [] { return false; }, 5).error().code(), Errc::kTimedOut);
-  EXPECT_TRUE(world.memory.records({"wc-counts-repartition", PartitionId(0)}).empty());
-  ASSERT_TRUE(app->stop(Clock(1000)).ok());
-  // The second stage reads the repartition topic only after that commit.
-  const std::unique_ptr<App> next = world.make_app(word_count(), options);
-  ASSERT_TRUE(next->start().ok());
-  ASSERT_EQ(step_until(world, *next, [] { return false; }, 5).error().code(), Errc::kTimedOut);
   EXPECT_TRUE(world.last_counts("word-counts").empty());
 
-  ASSERT_TRUE(next->stop(Clock(1000)).ok());
+  ASSERT_TRUE(app->stop(Clock(1000)).ok());
 
   const Counts expected = {{"a", 1}, {"b", 1}};
   EXPECT_EQ(world.last_counts("word-counts"), expected);

@@ -35,22 +35,6 @@ TEST(ReleasePacer, ReleasesNothingDuringABacklogOrWithoutOutput) {
   EXPECT_EQ(ReleasePacer({.commits_early = false}).next(kWaiting, at(0)).action, Action::kFlush);
 }
 
-TEST(ReleasePacer, HeavyTrafficGetsOneFlushPerWindowAndNoEarlyCommit) {
-  ReleasePacer pacer({.commits_early = true});
-  std::uint64_t processed = 0;
-  int flushes = 0;
-  for (int ms = 0; ms < 1000; ++ms) {
-    pacer.observe(processed += ms == 0 ? 200 : 2, at(ms));
-    if (const auto step = pacer.next(kWaiting, at(ms)); step.wait == Duration::zero()) {
-      EXPECT_EQ(step.action, Action::kFlush) << ms;
-      pacer.released(at(ms), at(ms));
-      ++flushes;
-    }
-  }
-  EXPECT_EQ(flushes, 10);
-  EXPECT_EQ(pacer.next(kWaiting, at(1100)).action, Action::kCommit);
-}
-
 TEST(ReleasePacer, SlowCommitsGetABurstAndThenTheirShareOfTheTime) {
   ReleasePacer pacer({.commits_early = true, .is_shared_log = true});
   std::vector<int> starts;
@@ -67,23 +51,25 @@ TEST(ReleasePacer, SlowCommitsGetABurstAndThenTheirShareOfTheTime) {
 TEST(ReleasePacer, ATrickleIsNotPacedOnASlowDisk) {
   const auto wait_after = [](std::uint64_t records) {
     ReleasePacer pacer({.commits_early = true});
-    pacer.observe(records, at(0));
+    pacer.observe(records);
     pacer.released(at(0), at(200));
     return pacer.next(kWaiting, at(200)).wait;
   };
-  EXPECT_EQ(wait_after(30), Duration::zero());
-  EXPECT_EQ(wait_after(31), Ms(100));
-  EXPECT_EQ(wait_after(0), Ms(100));  // the output of a punctuator
+  // The commit took 200 ms, and there was a credit of 100.
+  EXPECT_EQ(wait_after(100), Duration::zero());
+  EXPECT_EQ(wait_after(101), Ms(3));
+  EXPECT_EQ(wait_after(100'000), Ms(700));
+  EXPECT_EQ(wait_after(0), Ms(700));  // the output of a punctuator
 }
 
 // The commits of ten seconds, each of which takes `took`, with a record every `gap`.
-int commits_on_a_cluster(Duration gap, Duration took) {
-  ReleasePacer pacer({.commits_early = true, .is_shared_log = true});
+int commits_on_a_cluster(Duration gap, Duration took, bool is_unlimited = false) {
+  ReleasePacer pacer({.commits_early = true, .is_shared_log = true, .is_unlimited = is_unlimited});
   std::uint64_t committed = 0;
   int commits = 0;
   for (MonotonicTime now = at(0); now < at(10'000); now += std::chrono::microseconds(100)) {
     const auto arrived = static_cast<std::uint64_t>((now - at(0)) / gap) + 1;
-    pacer.observe(arrived, now);
+    pacer.observe(arrived);
     if (pacer.next({.is_caught_up = true, .has_work = arrived > committed}, now).wait ==
         Duration::zero()) {
       pacer.released(now, now + took);
@@ -99,11 +85,17 @@ TEST(ReleasePacer, EveryRecordOfATrickleGetsItsOwnCommitOnACluster) {
   EXPECT_EQ(commits_on_a_cluster(Ms(20), Ms(15)), 500);
 }
 
-// The slack is the credit of one window, and the commits before the traffic has been counted.
+// The slack is the credit, and the first commits, which have few records.
 TEST(ReleasePacer, BoundsTheCommitsPerSecondOnACluster) {
   EXPECT_NEAR(commits_on_a_cluster(Ms(4), Duration::zero()), 2'000, 25);  // 200 a second
-  EXPECT_NEAR(commits_on_a_cluster(Ms(2), Ms(10)), 200, 10);              // a fifth of the time
-  EXPECT_LE(commits_on_a_cluster(std::chrono::microseconds(500), Ms(1)), 31);
+  EXPECT_NEAR(commits_on_a_cluster(Ms(1), Ms(10)), 200, 10);              // a fifth of the time
+  // Each record costs at most 3 ms, so the credit of a rate just above that lasts longer.
+  EXPECT_NEAR(commits_on_a_cluster(Ms(2), Ms(10)), 220, 10);
+  EXPECT_NEAR(commits_on_a_cluster(std::chrono::microseconds(10), Ms(10)), 200, 10);
+}
+
+TEST(ReleasePacer, CommitsBackToBackWithoutALimit) {
+  EXPECT_NEAR(commits_on_a_cluster(Ms(1), Ms(2), true), 10'000 / 2.1, 1);  // with the test's step
 }
 
 class EarlySessionCommit : public ::testing::Test {
@@ -170,14 +162,15 @@ TEST_F(EarlySessionCommit, IsNotHeldBackByASessionThatRetries) {
   EXPECT_EQ(world_.visible("out").size(), 2U);
 }
 
-TEST_F(EarlySessionCommit, HeavyTrafficIsCommittedAtTheInterval) {
+TEST_F(EarlySessionCommit, HeavyTrafficIsCommittedWheneverItIsHandled) {
   open();
   const std::uint64_t before = commits();
   for (int i = 0; i < 10; ++i) {
     send(std::to_string(i), 101);
     run(Ms(20));
   }
-  EXPECT_EQ(commits(), before + 2);
+  EXPECT_EQ(world_.visible("out").size(), 1U + (10 * 101));
+  EXPECT_LE(commits(), before + 20);
 }
 
 TEST_F(EarlySessionCommit, AnExplicitIntervalIsKept) {
@@ -297,8 +290,6 @@ TEST_P(EarlyRelease, TheEndOfABurstDoesNotWaitForALongInterval) {
   run(Ms(1));
   send("b", 150);
   run(Ms(1));
-  EXPECT_LT(world_.visible("out").size(), 300U);
-  run(Ms(200));
   EXPECT_EQ(world_.visible("out").size(), 300U);
 }
 

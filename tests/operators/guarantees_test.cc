@@ -232,6 +232,7 @@ TEST_P(Guarantees, ReachesLagZeroAndThenWritesNothing) {
       .repartition({.name = "all"})
       .filter([](const std::string&) { return false; })
       .to(kOut);
+  options_.passes = test::kWithoutWaves;
   const auto app = start(std::move(builder).build());
   produce_in_transaction({"a", "b"}, true);
   ASSERT_TRUE(succeeds(drain(world_, *app)));
@@ -290,6 +291,7 @@ TEST_P(Guarantees, AnOpenTransactionThatHoldsBackInputIsNamed) {
   const auto app = start(word_count());
   EXPECT_EQ(drained_counts(*app), (Counts{{"a", 1}}));
   EXPECT_THAT(log.text(), HasSubstr("an open transaction hides offsets 1 to 1 of lines-0"));
+  step(*app, 3);
   EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("waits for an open transaction")));
 
   world_.clock.advance(seconds(11));
@@ -375,6 +377,7 @@ TEST_P(Guarantees, BlockingFunctionsDoNotTimeOutForever) {
   });
   const Texts keys = split_words("a b c d e f g h i j k l");
   produce(keys);
+  options_.passes = kWithoutWaves;  // the wide records open the transaction
   const auto app = start(std::move(builder).build());
 
   EXPECT_EQ(drained_counts(*app), count_words(keys));

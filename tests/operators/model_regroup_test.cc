@@ -256,6 +256,8 @@ struct Regroups {
   }
 
   void run() {
+    // The model reads the changes from the repartition topics.
+    world.shape.passes = kWithoutWaves;
     world.shape.stores = {"source"};
     for (const Aggregate& aggregate : aggregates()) {
       world.make_topic(aggregate.store + "-out", 2);

@@ -95,7 +95,11 @@ class RecordPath : public ::testing::Test {
   }
 
   test::World world_;
-  AppOptions options_ = world_.options("app");
+  AppOptions options_ = [this] {
+    AppOptions options = world_.options("app");
+    options.passes = test::kWithoutWaves;
+    return options;
+  }();
   std::unique_ptr<App> app_;
   StreamBuilder builder_;
 };

@@ -137,18 +137,21 @@ void Ledger::check_lines(Backend& log, bool whole) {
   }
 }
 
-void Ledger::check_repartition(Backend& log, const std::map<TopicPartition, Offset>& offsets) {
+Counts Ledger::check_repartition(Backend& log, const std::map<TopicPartition, Offset>& offsets) {
   Counts unread;
   for (std::int32_t p = 0; p < kPartitions; ++p) {
     const auto index = static_cast<std::size_t>(p);
     const TopicPartition partition = name(kRepartitionTopic, p);
     const Offset end = offsets.at(partition);
-    ASSERT_LE(end, log.admin().offsets(partition).value().last_stable) << partition.to_string();
+    EXPECT_LE(end, log.admin().offsets(partition).value().last_stable) << partition.to_string();
     for (const Read& record : read(log, partition, std::exchange(words_settled_[index], end))) {
       ++(record.offset < end ? repartition_settled_ : unread)[record.key];
     }
     const auto lines_end = static_cast<std::size_t>(offsets.at(name(kLinesTopic, p)).value());
-    ASSERT_LE(lines_end, lines_[index].size()) << "committed beyond the end of the input";
+    if (lines_end > lines_[index].size()) {
+      ADD_FAILURE() << "committed beyond the end of the input";
+      return {};
+    }
     for (std::size_t& i = lines_settled_[index]; i < lines_end; ++i) {
       for (const std::string& word : words_of(line_of(lines_[index][i]))) {
         ++committed_line_counts_[word];
@@ -160,6 +163,16 @@ void Ledger::check_repartition(Backend& log, const std::map<TopicPartition, Offs
     EXPECT_LE(at(repartition_settled_, word) + at(unread, word), at(committed_line_counts_, word))
         << word;
   }
+  if (!options_.has_waves) {
+    return repartition_settled_;
+  }
+  Counts counted;
+  for (const auto& [word, count] : committed_line_counts_) {
+    if (count != at(unread, word)) {
+      counted[word] = count - at(unread, word);
+    }
+  }
+  return counted;
 }
 
 void Ledger::check_after_crash(Backend& log, FileSystem& files, bool whole) {
@@ -175,11 +188,11 @@ void Ledger::check_after_crash(Backend& log, FileSystem& files, bool whole) {
   check_lines(log, whole);
   const std::map<TopicPartition, Offset> offsets = read_committed(log);
   if (!options_.purges) {
-    check_repartition(log, offsets);
+    const Counts expected = check_repartition(log, offsets);
     if (path_exists(files,
                     join_path(join_path(options_.state_dir, kApplicationId), "plan.binpb"))) {
       Counts store = read_store(log, files, options_.state_dir);
-      EXPECT_EQ(store, repartition_settled_);
+      EXPECT_EQ(store, expected);
       last_store_ = std::move(store);
     }
   }

@@ -28,6 +28,7 @@ class Ledger {
     // Records of the repartition topic are deleted once they are committed, so that counts can be
     // compared only when everything is drained.
     bool purges = false;
+    bool has_waves = false;  // one thread passes words in memory
   };
   explicit Ledger(Options options) : options_(std::move(options)) {}
 
@@ -60,7 +61,8 @@ class Ledger {
   std::map<TopicPartition, Offset> read_committed(Backend& log);
   void check_lines(Backend& log, bool whole);
   void take_line(std::size_t partition, const Read& record);
-  void check_repartition(Backend& log, const std::map<TopicPartition, Offset>& offsets);
+  // Returns what the store must hold.
+  Counts check_repartition(Backend& log, const std::map<TopicPartition, Offset>& offsets);
 
   const Options options_;
   std::size_t acknowledged_lines_ = 0;

@@ -17,6 +17,7 @@ namespace {
 AppOptions options_of(const Run& run) {
   AppOptions options{.application_id = kApplicationId};
   options.num_stream_threads = run.threads;
+  options.passes = run.passes;
   return options;
 }
 
@@ -81,12 +82,13 @@ Result<Results> run_on_files(const Graph& graph, const Run& run) {
 
 std::string Run::describe() const {
   constexpr std::array kModes{"files", "a service", "a replay"};
-  return fmt::format("{}{}, {} thread(s){}{}{}{}{}", kModes.at(static_cast<std::size_t>(mode)),
-                     mode == Mode::kFiles ? "" : fmt::format(", {} partition(s)", partitions),
-                     threads, instances > 1 ? fmt::format(", {} instances", instances) : "",
-                     has_live_input ? ", live input" : "", has_crashes ? ", crashes" : "",
-                     style.names_operators ? ", named" : "",
-                     style.writes_only_leaves ? ", only leaves" : "");
+  return fmt::format(
+      "{}{}, {} thread(s){}{}{}{}{}{}{}", kModes.at(static_cast<std::size_t>(mode)),
+      mode == Mode::kFiles ? "" : fmt::format(", {} partition(s)", partitions), threads,
+      instances > 1 ? fmt::format(", {} instances", instances) : "",
+      has_live_input ? ", live input" : "", has_crashes ? ", crashes" : "",
+      style.names_operators ? ", named" : "", style.writes_only_leaves ? ", only leaves" : "",
+      has_visitors ? ", visitors" : "", passes == internal::PassSet() ? "" : ", other passes");
 }
 
 Run draw_run(std::uint64_t seed, Mode mode) {
@@ -104,6 +106,15 @@ Run draw_run(std::uint64_t seed, Mode mode) {
     run.instances = static_cast<int>(rng.between(1, 3));
     run.has_live_input = rng.chance(1, 2);
     run.has_crashes = rng.chance(2, 3);
+    if (rng.chance(1, 3)) {
+      run.threads = run.instances = 1;  // so that it moves between memory and topics
+      run.has_visitors = true;
+    }
+  }
+  if (rng.chance(1, 2)) {
+    run.passes = rng.chance(1, 3)
+                     ? internal::PassSet::none()
+                     : internal::PassSet::from_bits(static_cast<std::uint32_t>(rng.next()));
   }
   return run;
 }

@@ -21,6 +21,8 @@ struct Run {
   bool has_live_input = false;  // otherwise it is stored before the service starts
   bool has_crashes = false;
   std::uint64_t seed = 0;  // of the settings and the disturbances
+  internal::PassSet passes = {};
+  bool has_visitors = false;  // a further instance joins and leaves
 
   std::string describe() const;
 };

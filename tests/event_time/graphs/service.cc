@@ -28,11 +28,13 @@ Service::Service(const Graph& graph, const Run& run, const Topology& topology)
       deployment_({.seed = run.seed,
                    .has_threads = run.mode == Mode::kReplay,
                    .is_uneven = true,
-                   .is_interrupted = is_interrupted(run)},
+                   .is_interrupted = is_interrupted(run),
+                   .passes = run.passes},
                   [topology] { return topology; }),
       topics_(deployment_.log()) {
   // After a crash, at-least-once output would repeat records, and functions would fold them again.
-  const bool is_exactly_once = run.has_crashes || run.instances > 1 || rng_.chance(1, 2);
+  const bool is_exactly_once =
+      run.has_crashes || run.instances > 1 || run.has_visitors || rng_.chance(1, 2);
   settings_ = {{"application.id", kApplicationId},
                {"processing.guarantee", is_exactly_once ? "exactly_once_v2" : "at_least_once"},
                {"num.stream.threads", std::to_string(run.threads)},
@@ -125,6 +127,11 @@ Status Service::start_instances() {
 
 // An instance ends and returns, or is replaced by one without local state.
 Status Service::disturb() {
+  if (run_.has_visitors && rng_.chance(1, 2)) {
+    WEIR_TRY(deployment_.start("visitor", settings_));
+    WEIR_TRY(deployment_.step(rng_.between(5, 120)));
+    return end("visitor");
+  }
   if (!run_.has_crashes) {
     return {};
   }

@@ -239,6 +239,7 @@ std::optional<Text> last_result_after_crash(std::uint64_t calls, NullableBytes n
   AppOptions options = world.options("app");
   options.store_mode = "memory";
   options.commit_interval_ms = 20;
+  options.passes = test::kWithoutWaves;
   world.produce("right", 0, {{ByteView("f"), ByteView("F"), 5, {}}});
   world.produce("left", 0, {{ByteView("a"), ByteView("f1"), 1, {}}});
 

@@ -167,6 +167,7 @@ TEST(RepartitionOrder, ResumesAnUnevenBacklogInAFewCommits) {
   };
   store(true);
   AppOptions lazy = world.options();
+  lazy.passes = test::kWithoutWaves;
   lazy.commit_interval_ms = 300'000;
   lazy.transaction_timeout_ms = 800'000;
   std::unique_ptr<App> app = world.make_app(counts_per_second(), lazy);
@@ -224,6 +225,7 @@ TEST(RepartitionOrder, ContinuesWithUnreadRecordsThatHaveNoStamp) {
   Replay replay;
   replay.store(0, 300);
   replay.settings.repartition_order = "arrival";
+  replay.settings.passes = test::kWithoutWaves;
   replay.start();
   const TopicPartition first{"in", PartitionId(0)};
   ASSERT_TRUE(step_until(replay, *replay.app, [&] {
@@ -233,6 +235,7 @@ TEST(RepartitionOrder, ContinuesWithUnreadRecordsThatHaveNoStamp) {
 
   replay.store(300, 3000);
   replay.settings.repartition_order = "event_time";
+  replay.settings.passes = {};
   replay.start();
 
   ASSERT_TRUE(drain(replay, *replay.app).ok());

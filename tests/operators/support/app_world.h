@@ -18,6 +18,10 @@
 
 namespace weir::test {
 
+// For a test that looks into a repartition topic, or needs records to wait there.
+inline constexpr internal::PassSet kWithoutWaves =
+    internal::PassSet().without(internal::Pass::kWaves);
+
 using Counts = std::map<std::string, std::int64_t>;
 
 inline constexpr Topic<std::string, std::string> kLines{"lines"};

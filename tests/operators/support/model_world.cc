@@ -52,6 +52,7 @@ AppOptions random_options(ModelWorld& world) {
   options.checkpoint_interval_ms = rng.between(20, 300);
   options.buffered_records_per_partition = rng.chance(1, 2) ? 1000 : rng.between(1, 50);
   options.repartition_order = world.shape.repartition_order;
+  options.passes = world.shape.passes;
   options.repartition_purge_interval_ms = 86'400'000;
   options.statestore_cache_max_bytes =
       world.shape.cache_bytes[rng.below(world.shape.cache_bytes.size())];

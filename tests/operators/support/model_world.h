@@ -57,6 +57,7 @@ struct ModelWorld : World {
     bool records_repeat = true;  // crashes and faults, not only clean stops
     std::vector<std::int64_t> cache_bytes = {0, 300, 10'485'760};
     std::string repartition_order = "event_time";
+    internal::PassSet passes = {};
   };
   ModelWorld(std::uint64_t seed, Shape given);
 

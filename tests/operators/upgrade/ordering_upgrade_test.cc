@@ -86,12 +86,14 @@ class OrderingUpgrade : public ::testing::Test {
   // Leaves the records unread in the repartition topic.
   void run_first_stage(const Text& order, const Text& letters) {
     options_.commit_interval_ms = 20'000;
+    options_.passes = test::kWithoutWaves;
     start("x", order);
     step(10);
     produce(letters);
     step(3);
     stop("x");
     options_.commit_interval_ms = AppOptions().commit_interval_ms;
+    options_.passes = {};
   }
   Text result() const {
     const std::vector<Text> values = world_.visible("out");

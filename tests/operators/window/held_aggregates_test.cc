@@ -411,18 +411,33 @@ TEST(HeldAggregates, AreCurrentForAJoin) {
   }
 }
 
+constexpr internal::PassSet kAsVersion6 =
+    test::kWithoutWaves.with(internal::Pass::kPartialAggregates);
+
+TEST(PlannedPreAggregation, IsNotChosenForANewApplication) {
+  const Scenario scenario{.grace = 100, .regroups = true};
+  Pipeline pipeline(8);
+  pipeline.settings.passes = test::kWithoutWaves;
+  pipeline.send(200);
+  ASSERT_TRUE(succeeds(pipeline.finish(topology_of(scenario))));
+  EXPECT_FALSE(pipeline.has_partials());
+  pipeline.expect_windows(scenario);
+}
+
 TEST(PlannedPreAggregation, MatchesTheModelAcrossCrashesAndAGrowth) {
   for (const Function function : {Function::kCount, Function::kTotals}) {
     const Scenario scenario{.function = function, .grace = 100, .regroups = true};
     Pipeline pipeline(8);
     pipeline.disorder = scenario.grace;
+    pipeline.settings.passes = kAsVersion6;
     ASSERT_NO_FATAL_FAILURE(pipeline.run_with_crashes(topology_of(scenario)));
+    EXPECT_TRUE(pipeline.has_partials());
+    pipeline.settings.passes = function == Function::kCount ? kAsVersion6 : internal::PassSet();
     ASSERT_TRUE(
         succeeds(pipeline.memory.admin().alter_topic("in", {{"weir.key.hash", "murmur2"}}, {})));
     ASSERT_TRUE(succeeds(pipeline.memory.admin().grow_topic("in", 16)));
     pipeline.send(200);
     ASSERT_TRUE(succeeds(pipeline.finish(topology_of(scenario))));
-    EXPECT_TRUE(pipeline.has_partials());
     pipeline.expect_windows(scenario);
   }
 }
@@ -432,6 +447,7 @@ TEST(PlannedPreAggregation, KeepsLateRecordsAndHeaders) {
   std::vector<std::multiset<ModelRecord>> results;
   for (const bool has_late_topic : {false, true}) {
     Pipeline pipeline(8);
+    pipeline.settings.passes = kAsVersion6;
     pipeline.send(600);
     ASSERT_TRUE(succeeds(pipeline.finish(topology_of({.regroups = true}, has_late_topic))));
     EXPECT_NE(pipeline.has_partials(), has_late_topic);
@@ -451,6 +467,7 @@ TEST(PlannedPreAggregation, LeavesAnExistingApplicationAlone) {
   const Scenario scenario{.grace = 100, .regroups = true};
   Pipeline pipeline(8);
   pipeline.disorder = scenario.grace;
+  pipeline.settings.passes = kAsVersion6;
   ASSERT_NO_FATAL_FAILURE(pipeline.run_with_crashes(topology_of(scenario, true)));
   pipeline.send(200);
   ASSERT_TRUE(succeeds(pipeline.finish(topology_of(scenario))));

@@ -97,6 +97,7 @@ struct Scenario {
   Pauses pauses = Pauses::kForRecords;
   std::int32_t partitions = 1;  // with several, a crash during finish_input() changes the order
   std::int64_t cache_bytes = 0;
+  internal::PassSet passes = {};
 };
 // NOLINTNEXTLINE(readability-identifier-naming): GoogleTest's name
 void PrintTo(const Scenario& scenario, std::ostream* out) {
@@ -167,6 +168,13 @@ const Scenario kScenarios[] = {
      [](StreamBuilder& b) {
        return stream_of(under_one_key(tumbling(b)).group_by_key().reduce({"all"}, joined));
      },
+     // Each partition closes its windows at its own next record, so no commit or wave may end there.
+     Pauses::kForRecords, 2, 0, kWithoutWaves},
+    {"BetweenOrderedTopics",
+     [](StreamBuilder& b) {
+       const Texts results = copied(closed(b.from(kIn).repartition({.name = "sorted"}), tens()));
+       return stream_of(under_one_key(results).group_by_key().reduce({"all"}, joined));
+     },
      Pauses::kForRecords, 2},
     {"WindowOverWindow",
      [](StreamBuilder& b) {
@@ -188,6 +196,7 @@ class Lives {
     options.processing_guarantee = "exactly_once_v2";
     options.statestore_cache_max_bytes = scenario.cache_bytes;
     options.task_timeout_ms = 0;
+    options.passes = scenario.passes;
     for (const Timestamp first : {100, 1000}) {
       for (int i = 0; i < keys; ++i) {
         send(i, first + (3 * i / keys));

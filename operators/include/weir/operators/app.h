@@ -3,6 +3,7 @@
 #include <weir/operators/error_policies.h>
 #include <weir/operators/instances.h>
 #include <weir/operators/internal/advance_input.h>
+#include <weir/operators/internal/passes.h>
 #include <weir/operators/read_only_store.h>
 #include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/task_time.h>
@@ -113,7 +114,8 @@ struct AppOptions {
   std::int64_t idle_advance_ms = 0;
   /// `weir.timestamp.after.max.ms`: how far a record may be ahead of the clock; -1 is unlimited.
   std::int64_t timestamp_after_max_ms = -1;
-  /// `weir.commit.early`: whether an idle thread commits at once: `auto`, `always` or `never`.
+  /// `weir.commit.early`: whether a thread that has read its input commits before the interval
+  /// ends: `auto`, `always` or `never`. With `immediately`, no share of its time limits that.
   std::string early_commit = "auto";
   /// `weir.repartition.order`: `event_time` or `arrival`.
   std::string repartition_order = "event_time";
@@ -134,6 +136,9 @@ struct AppOptions {
   /// `weir.state.disk.bytes`: the space that `state_dir` may take, if its file system does not report
   /// that limit. Stores are compacted sooner as they approach it. With 0, there is none.
   std::int64_t state_disk_bytes = 0;
+  /// @cond INTERNAL
+  internal::PassSet passes = {};
+  /// @endcond
 
   /// Reads settings that are given by their text names.
   ///

@@ -16,9 +16,9 @@ namespace weir {
 /// The origin of the record that a function is processing.
 ///
 /// The topic, partition and offset are those of the input record, also after `map()` and
-/// `flat_map_values()`. After a repartition, they refer to the repartition topic. A result that is
-/// flushed from the record cache has no input record: the topic is empty, and the partition and
-/// offset are -1.
+/// `flat_map_values()`. After a repartition, they refer to the repartition topic, and the offset
+/// also counts the records that were passed in memory instead. A result that is flushed from the
+/// record cache has no input record: the topic is empty, and the partition and offset are -1.
 ///
 /// Ownership: Its views are valid only during the call.
 struct RecordContext {

@@ -19,21 +19,23 @@ struct PendingOutput {
 };
 
 // Decides when a thread that has caught up releases its results before the commit interval ends
-// (docs/reference/guarantees.md#latency). Pure: the caller supplies the time.
+// (docs/internals/tasks.md#early-commits). Pure: the caller supplies the time.
 //
-// Bounds: above kRecordsMax records per kWindow there is no early commit, and one flush per
-//         kWindow. Above kTrickleRecordsMax, releases take at most half of the thread's time, or a
-//         fifth on a shared log. There, they are also kSharedSpacing apart on average.
+// Bounds: releases take at most a fifth of the thread's time, but no record delays the next one by
+//         more than kCostPerRecordMax. On a shared log, they are kSharedSpacing apart on average.
 class ReleasePacer {
  public:
-  static constexpr Duration kWindow = std::chrono::milliseconds(100);
-  static constexpr std::uint64_t kRecordsMax = 100;
-  static constexpr std::uint64_t kTrickleRecordsMax = 30;
+  static constexpr int kCostFactor = 5;
+  static constexpr Duration kCostPerRecordMax = std::chrono::milliseconds(3);
   static constexpr Duration kSharedSpacing = std::chrono::milliseconds(5);
+  // Idle time counts as credit up to this, so that a record can cross several repartition topics
+  // without a pause.
+  static constexpr Duration kCreditMax = std::chrono::milliseconds(100);
 
   struct Options {
     bool commits_early = false;  // otherwise only the producer is flushed
     bool is_shared_log = false;
+    bool is_unlimited = false;  // the bounds do not apply
   };
   enum class Action { kNothing, kFlush, kCommit };
   struct Step {
@@ -44,27 +46,22 @@ class ReleasePacer {
   explicit ReleasePacer(const Options& options) : options_(options) {}
 
   // `processed`: the records of the thread since it started.
-  void observe(std::uint64_t processed, MonotonicTime now);
-  // Whether this or the previous window has more than kRecordsMax records.
-  bool is_busy(MonotonicTime now) const { return now < busy_until_; }
-  // Whether neither has more than kTrickleRecordsMax.
-  bool is_trickle(MonotonicTime now) const { return now >= trickle_from_; }
+  void observe(std::uint64_t processed) { processed_ = processed; }
+  // Whether so few records have come that no release has to wait, however slow the log is.
+  bool is_trickle(MonotonicTime now) const;
   Step next(const PendingOutput& output, MonotonicTime now) const;
   // Call after a step was carried out.
   void released(MonotonicTime began, MonotonicTime now);
-  // Call after every commit.
-  void committed(MonotonicTime now) { released_at_ = now; }
+  // Call after any other commit.
+  void committed() { processed_before_ = processed_; }
 
  private:
+  Duration cost_of_records() const;
+
   const Options options_;
-  MonotonicTime window_start_{};
   std::uint64_t processed_ = 0;
-  std::uint64_t processed_before_window_ = 0;
-  std::uint64_t processed_before_release_ = 0;
-  MonotonicTime busy_until_{};
-  MonotonicTime trickle_from_{};
-  MonotonicTime rested_at_{};  // the time of earlier releases is paid off
-  MonotonicTime released_at_{};
+  std::uint64_t processed_before_ = 0;  // the last release or commit
+  MonotonicTime rested_at_{};           // the time of earlier releases is paid off
 };
 
 }  // namespace weir::internal

@@ -4,6 +4,7 @@
 #include <weir/operators/internal/future_guard.h>
 #include <weir/operators/internal/late_records.h>
 #include <weir/operators/internal/operator_clock.h>
+#include <weir/operators/internal/passed_objects.h>
 #include <weir/operators/internal/traits.h>
 #include <weir/operators/internal/work_timer.h>
 #include <weir/operators/record_context.h>
@@ -57,6 +58,9 @@ struct Flow {
   const RecordView* source = nullptr;
   // Of the input that is being consumed; null if its times are whole milliseconds.
   InputFractions* fractions = nullptr;
+  // How many records that input has got in memory before these. They count toward the offsets.
+  std::int64_t passed_before = 0;
+  const PassedObjects* objects = nullptr;  // null if these records have none
 
   ExactTime exact_time() const { return record.exact.at(record.timestamp); }
 };
@@ -168,6 +172,9 @@ class TaskContext {
   // While set, the task starts no run of records. The next commit clears it.
   void set_awaits_commit(bool awaits) { awaits_commit_ = awaits; }
   bool awaits_commit() const { return awaits_commit_; }
+  // While set, the task is not ready, because its output waits in memory for its readers.
+  void set_awaits_readers(bool awaits) { awaits_readers_ = awaits; }
+  bool awaits_readers() const { return awaits_readers_; }
   const Status& status() const { return status_; }
   FailureKind failure_kind() const { return kind_; }
 
@@ -279,6 +286,7 @@ class TaskContext {
   bool is_catching_up_ = false;
   bool exposes_aborted_output_ = false;
   bool awaits_commit_ = false;
+  bool awaits_readers_ = false;
   FailureKind kind_ = FailureKind::kRecord;
 };
 
@@ -289,7 +297,7 @@ void restore_fraction(InputFractions& fractions, Flow& flow);
 inline void begin_record(const RecordView& record, Flow& flow) {
   flow.source = &record;
   flow.record.timestamp = record.timestamp;
-  flow.record.offset = record.offset;
+  flow.record.offset = record.offset.plus(flow.passed_before);
   flow.record.headers = record.headers;
   if (record.timestamp > flow.record.stream_time && !flow.is_untimed) {
     flow.record.stream_time = record.timestamp;

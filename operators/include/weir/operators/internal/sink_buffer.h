@@ -13,6 +13,7 @@
 
 namespace weir::internal {
 
+class Exchange;
 class Stamper;
 
 // Where a record's bytes stand in SinkBuffer::bytes(): begin() was called before the key was
@@ -26,6 +27,7 @@ struct SinkMark {
   bool key_has_context_serde = false;
   bool value_has_context_serde = false;
   const NodeSite* writer = nullptr;  // is charged if the log refuses the record
+  WrittenObject object = {};
 };
 
 // Records of one task on their way to one topic: serialised into one growing arena, handed to the
@@ -53,6 +55,10 @@ class SinkBuffer {
   // The topic is ordered: each record gets a stamp. Borrows `stamper`.
   void set_stamper(Stamper& stamper) { stamper_ = &stamper; }
   Stamper* stamper() const { return stamper_; }  // null unless the topic is ordered
+
+  // Records go there instead of the topic, until it refuses one. Borrows `exchange`, which may be
+  // null. Requires: the buffer is flushed.
+  void set_exchange(Exchange* exchange) { exchange_ = exchange; }
 
   // A record whose time has a fraction of a millisecond gets a header with it.
   void set_carries_fractions(bool carries) { carries_fractions_ = carries; }
@@ -101,6 +107,8 @@ class SinkBuffer {
   };
   HeadersView result_headers(const SinkMark& mark, const Flow& flow);
   std::uint32_t choose_partition(const SinkMark& mark);
+  bool pass(const SinkMark& mark, const Entry& entry);
+  RecordRef record_of(const Entry& entry) const;
   void send(std::uint32_t partition, std::span<const RecordRef> records, const Flow* flow);
   void flush(const Flow* flow);
 
@@ -113,6 +121,7 @@ class SinkBuffer {
   bool is_internal_ = false;
   bool carries_fractions_ = false;
   Stamper* stamper_ = nullptr;
+  Exchange* exchange_ = nullptr;
   std::size_t records_max_;
   std::string bytes_;
   std::vector<Entry> entries_;

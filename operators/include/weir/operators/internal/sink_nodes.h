@@ -39,12 +39,13 @@ bool append_field(const T& field, RecordSide side, const NodeSite& site, SinkBuf
 // `write_value` writes a V.
 template <class V = Bytes, class K, class WriteValue>
 void write_record(const NodeSite& site, SinkBuffer& buffer, const K* key, Flow& flow,
-                  WriteValue&& write_value) {
+                  WriteValue&& write_value, const WrittenObject& object = {}) {
   std::string& out = buffer.bytes();
   SinkMark mark{.begin = out.size(),
                 .key_has_context_serde = kHasContextSerde<K>,
                 .value_has_context_serde = kHasContextSerde<V>,
-                .writer = &site};
+                .writer = &site,
+                .object = object};
   const auto write = [&] {
     if (is_null_key(key)) {
       mark.key_is_null = true;
@@ -89,8 +90,13 @@ class SinkNode final : public Node, public Receiver<K, V> {
       ++filtered_;
       return;
     }
-    write_record<V>(site_, buffer_, key, flow,
-                    [&](std::string& out) { return write_value(value, out, flow); });
+    WrittenObject object;
+    if constexpr (PassesAsObject<V>) {
+      object = {values_ == RepartitionValues::kOmitted ? nullptr : &value, &kObjectCopier<V>};
+    }
+    write_record<V>(
+        site_, buffer_, key, flow, [&](std::string& out) { return write_value(value, out, flow); },
+        object);
   }
   std::uint64_t written(std::uint64_t accepted) const override { return accepted - filtered_; }
 

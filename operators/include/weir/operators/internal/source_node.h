@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/lossless_serde.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/state/internal/packed_row.h>
 
@@ -82,6 +83,7 @@ class SourceField {
                field_.has_value() ? &*field_ : &field_.emplace(PlainOf<T>{}));
   }
   void assign(PlainOf<T> value) { field_.emplace(std::move(value)); }
+  void copy(const T& value) { field_ = value; }
   // For a value that nothing reads.
   void assume(NullableBytes bytes) {
     if (bytes.is_null()) {
@@ -101,6 +103,24 @@ class SourceField {
  private:
   std::optional<PlainOf<T>> field_;
 };
+
+// Whether a copy of a value is cheaper than decoding it, and the same.
+template <class V>
+concept PassesAsObject = !kIsCheapToDecode<V> && is_lossless<V>() &&
+                         std::is_copy_constructible_v<V> && std::is_copy_assignable_v<V>;
+
+template <PassesAsObject V>
+inline constexpr ObjectCopier kObjectCopier{
+    &kTypeTag<V>,
+    sizeof(SourceField<V>),
+    []() -> void* { return new SourceField<V>(); },
+    [](void* copy) { std::default_delete<SourceField<V>>()(static_cast<SourceField<V>*>(copy)); },
+    [](const void* value, void* copy) {
+      static_cast<SourceField<V>*>(copy)->copy(*static_cast<const V*>(value));
+    },
+    [](const void* copy) -> const void* {
+      return &static_cast<const SourceField<V>*>(copy)->get();
+    }};
 
 // Reads one input topic of a source.
 template <class K, class V>
@@ -128,9 +148,11 @@ class SourceReader : public SourceEntry {
       emitter_.forward_run(*raw, records, flow, progress, site_.task);
       return;
     }
+    const bool has_objects = flow.objects != nullptr && flow.objects->has_type(&kTypeTag<V>);
     for (progress = 0; progress < records.size() && !site_.task.stops_before(progress);
          ++progress) {
-      consume_one(records[progress], nullptr, flow);
+      const void* const object = has_objects ? flow.objects->take(records[progress]) : nullptr;
+      consume_one(records[progress], static_cast<const SourceField<V>*>(object), flow);
     }
   }
 
