@@ -42,7 +42,7 @@ bool reads_directly(const RecordedPlan& recorded, const TopicDescription& input)
 }
 
 Result<bool> takes_handover(const std::string& input_name, const std::string& spared,
-                            const AppOptions& options, Backend& log, NewApplications new_ones) {
+                            const AppOptions& options, Backend& log, bool is_taken_if_new) {
   WEIR_TRY_ASSIGN(const AcceptedChanges accepted, AcceptedChanges::parse(options.accepted_changes));
   WEIR_TRY_ASSIGN(
       const auto stored,
@@ -61,8 +61,27 @@ Result<bool> takes_handover(const std::string& input_name, const std::string& sp
   if (recorded.has_value()) {
     return reads_directly(*recorded, *input);
   }
-  return new_ones == NewApplications::kHandOver && input->partitions == 1 &&
-         !may_skip_records(options);
+  return is_taken_if_new && input->partitions == 1;
+}
+
+struct Handover {
+  std::string input;
+  std::string spared_topic;
+  Topology topology;
+};
+
+std::optional<Handover> find_handover(const Topology& topology) {
+  const UserTopics topics = user_topics(topology);
+  if (topics.inputs.size() != 1) {
+    return std::nullopt;
+  }
+  const std::string& input = topics.inputs.begin()->first;
+  const std::optional<Topology> direct = with_handovers(topology, input, false);
+  if (!direct.has_value()) {
+    return std::nullopt;
+  }
+  const std::optional<std::string> spared = spared_topic(topology.plan(), direct->plan());
+  return spared.has_value() ? std::optional(Handover{input, *spared, *direct}) : std::nullopt;
 }
 
 }  // namespace
@@ -73,27 +92,42 @@ bool may_skip_records(const AppOptions& options) {
          options.production_exception_handler != "fail";
 }
 
+PassChoice direct_calls_in_service(const Topology& topology, const AppOptions& options,
+                                   NewApplications new_ones) {
+  const auto refuse = [](const char* reason) {
+    return PassChoice{Pass::kDirectCalls, "", false, reason};
+  };
+  const std::optional<Handover> handover = find_handover(topology);
+  if (!options.passes.has(Pass::kDirectCalls)) {
+    return refuse("it is turned off");
+  }
+  if (!handover.has_value() || user_topics(topology).has_rejoining_branches) {
+    return refuse("they need a group_by() directly after the only source, and no plain count");
+  }
+  if (new_ones == NewApplications::kKeepTopics) {
+    return refuse("on a cluster, adding the topic later would stop all instances");
+  }
+  if (may_skip_records(options)) {
+    return refuse("an error policy skips records");
+  }
+  return {Pass::kDirectCalls, handover->spared_topic, true,
+          "the topic is left out if the input has one partition at the first start"};
+}
+
 Result<Topology> plan_for_service(const Topology& topology, const AppOptions& options, Backend& log,
                                   NewApplications new_ones) {
-  const UserTopics topics = user_topics(topology);
-  if (topics.inputs.size() != 1) {
-    return topology;
-  }
-  const std::string& input = topics.inputs.begin()->first;
-  const std::optional<Topology> direct = with_handovers(topology, input, false);
-  const std::optional<std::string> spared =
-      direct.has_value() ? spared_topic(topology.plan(), direct->plan()) : std::nullopt;
-  if (!spared.has_value()) {
+  const std::optional<Handover> handover = find_handover(topology);
+  if (!handover.has_value()) {
     return topology;
   }
   const Result<bool> takes =
-      takes_handover(input, *spared, options, log,
-                     topics.has_rejoining_branches ? NewApplications::kKeepTopics : new_ones);
+      takes_handover(handover->input, handover->spared_topic, options, log,
+                     direct_calls_in_service(topology, options, new_ones).is_taken);
   if (!takes.ok() && is_retriable(takes.error().code())) {
     return takes.error();
   }
   // The start explains any other error, such as a missing permission.
-  return takes.ok() && *takes ? direct.value_or(topology) : topology;
+  return takes.ok() && *takes ? handover->topology : topology;
 }
 
 }  // namespace weir::internal

@@ -1,8 +1,9 @@
 """An application with a single input task stores no repartition, until it needs one."""
 import subprocess
+from pathlib import Path
 
 from main_test import json_lines, maxima, readings
-from support import TIMEOUT, Case, log_bytes, wait_until
+from support import BIN, TIMEOUT, Case, log_bytes, wait_until
 
 ROWS = readings(3000)
 SKIPPING = ("--config", "deserialization.exception.handler=continue")
@@ -61,3 +62,33 @@ class SingleTask(Case):
         self.assertIn("start it again to add that topic", program.communicate(timeout=TIMEOUT)[1])
         self.process(ROWS[1100:])
         self.assert_exact()
+
+
+class Explain(Case):
+    def choices(self, program, *options):
+        place = [] if "--read" in options else ["--data", self.data]
+        text = subprocess.run([Path(BIN) / program, "--explain", *place, *options], capture_output=True, text=True,
+                              check=True, timeout=TIMEOUT).stdout
+        plan, choices = text.split("Optimizations:\n")
+        return plan, dict(line.strip().split(";")[0].split(": ") for line in choices.splitlines())
+
+    def test_a_service_names_the_route_of_each_repartition_and_creates_nothing(self):
+        plan, choices = self.choices("temperatures")
+        self.assertIn("Sub-topology: 1", plan)
+        self.assertEqual(choices, {"direct calls for hottest-repartition": "yes",
+                                   "in memory for hottest-repartition": "yes",
+                                   "omitted values for hottest-repartition": "no"})
+        self.assertFalse(Path(self.data).exists())
+
+    def test_options_change_the_choices(self):
+        _, choices = self.choices("temperatures", "--threads", "2", *SKIPPING)
+        self.assertEqual((choices["direct calls"], choices["in memory for hottest-repartition"]), ("no", "no"))
+        self.assertEqual(self.choices("temperatures", "--partitions", "4")[1]["direct calls"], "no")
+
+    def test_a_run_on_files_shows_its_own_plan(self):
+        path = Path(self.folder) / "readings.jsonl"
+        path.write_bytes(json_lines(ROWS))
+        plan, choices = self.choices("temperatures", "--read", str(path))
+        self.assertNotIn("Sub-topology: 1", plan)
+        self.assertEqual(choices, {"input divided by key": "no", "direct calls": "yes",
+                                   "packed rows for readings": "yes"})

@@ -4,6 +4,8 @@
 #include "apps/lib/main/selection.h"
 #include "apps/lib/main/transient_run.h"
 
+#include <weir/operators/internal/explain.h>
+
 #include <optional>
 #include <vector>
 
@@ -16,6 +18,7 @@ struct FilePlan {
 
   Trial trial;
   std::optional<Partitioning> partitioning = {};  // set if repartitions have become calls
+  std::vector<internal::PassChoice> choices = {};
 };
 
 }  // namespace weir::main_program

@@ -200,18 +200,25 @@ class FileJob {
 
 }  // namespace
 
-Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,
-                                const std::vector<InputSource>& sources, AppOptions options,
-                                const Selection& selection, cli::Notices& notices) {
-  const MemoryBudget::Limit memory_limit(options.memory_max_bytes);
+Result<FilePlan> plan_files(const std::string& directory, const Topology& topology,
+                            const std::vector<InputSource>& sources, AppOptions options,
+                            const Selection& selection) {
   WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options)));
   if (trial.topics.has_lanes) {
     const bool has_event_times = std::ranges::any_of(
         trial.topics.inputs, [](const auto& input) { return input.second.has_payload_time; });
     trial.topology = internal::with_lanes_on_files(trial.topology, has_event_times);
   }
-  return FileJob(FilePlan::choose(std::move(trial), sources, selection), notices)
-      .run(sources, selection);
+  return FilePlan::choose(std::move(trial), sources, selection);
+}
+
+Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,
+                                const std::vector<InputSource>& sources, AppOptions options,
+                                const Selection& selection, cli::Notices& notices) {
+  const MemoryBudget::Limit memory_limit(options.memory_max_bytes);
+  WEIR_TRY_ASSIGN(FilePlan plan,
+                  plan_files(directory, topology, sources, std::move(options), selection));
+  return FileJob(std::move(plan), notices).run(sources, selection);
 }
 
 }  // namespace main_program

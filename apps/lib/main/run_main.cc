@@ -8,6 +8,7 @@
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/read_command.h"
 #include "apps/lib/main/replay_command.h"
+#include "apps/lib/main/run_files.h"
 
 #include <weir/main.h>
 #include <weir/operators/internal/service_plan.h>
@@ -74,6 +75,7 @@ struct CommandLine {
   ReplayFlags replay;
   std::vector<std::string> renames;
   bool resyncs = false;
+  bool explains = false;
 };
 
 // An export follows its topic. An import names its topics itself, so it cannot.
@@ -115,6 +117,33 @@ Result<Topology> rename_topics(const Topology& topology, const AppOptions& defau
                                        std::move(others));
 }
 
+// Adding the topic later stops all instances, which on a cluster are replaced one at a time.
+internal::NewApplications new_applications(const CommandLine& line) {
+  return line.options.common.is_cluster() ? internal::NewApplications::kKeepTopics
+                                          : internal::NewApplications::kHandOver;
+}
+
+// It opens no log, so it describes the first start of a service.
+Result<std::string> explain(const Topology& topology, const AppOptions& defaults,
+                            const CommandLine& line, bool has_jobs) {
+  WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(defaults, line.options));
+  if (!line.files.read.empty()) {
+    WEIR_TRY_ASSIGN(const std::vector<InputSource> sources,
+                    input_sources(line.files, internal::user_topics(topology)));
+    WEIR_TRY_ASSIGN(FilePlan plan,
+                    plan_files({}, topology, sources, settings, line.replay.selection));
+    return internal::explain(plan.trial.topology, plan.trial.options, std::move(plan.choices));
+  }
+  internal::PassChoice calls =
+      internal::direct_calls_in_service(topology, settings, new_applications(line));
+  if (line.replay.replays || has_jobs) {
+    calls = {calls.pass, "", false, "a replay, an import or an export keeps all topics"};
+  } else if (line.options.partitions.value_or(1) > 1) {
+    calls = {calls.pass, "", false, "they need an input with one partition"};
+  }
+  return internal::explain(topology, settings, {calls});
+}
+
 int run_service(cli::StreamProgram program, const Topology& topology, CommandLine line,
                 std::vector<Job> jobs) {
   cli::StreamOptions& options = line.options;
@@ -138,9 +167,7 @@ int run_service(cli::StreamProgram program, const Topology& topology, CommandLin
   }
   program.before_commit = flush_stdout;
   if (jobs.empty()) {
-    // Adding the topic later stops all instances, which on a cluster are replaced one at a time.
-    const auto new_ones = options.common.is_cluster() ? internal::NewApplications::kKeepTopics
-                                                      : internal::NewApplications::kHandOver;
+    const internal::NewApplications new_ones = new_applications(line);
     program.optimize = [new_ones](const Topology& given, const AppOptions& settings, Backend& log) {
       return internal::plan_for_service(given, settings, log, new_ones);
     };
@@ -168,6 +195,8 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
       ->type_name("NAME=OTHER")
       ->expected(1)
       ->take_all();
+  app.add_flag("--explain", line.explains,
+               "Print the plan and each optimization with its reason, instead of running");
   add_file_options(app, line.files);
   add_replay_options(app, line.replay, options, line.files.format.time_zone);
   if (std::ranges::any_of(jobs, [](const Job& job) { return job.source != nullptr; })) {
@@ -182,6 +211,11 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
     return cli::report(program.name.c_str(), topology.error());
   }
   end_at_closed_pipe();
+  if (line.explains) {
+    const Result<std::string> text = explain(*topology, program.defaults, line, !jobs.empty());
+    fmt::print("{}", text.ok() ? *text : "");
+    return text.ok() ? cli::kOk : cli::report(program.name.c_str(), text.error());
+  }
   if (!line.files.read.empty()) {
     const Result<int> code = run_read_command(program.name, *topology, program.defaults, options,
                                               line.files, line.replay.selection);

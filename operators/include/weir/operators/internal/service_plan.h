@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/explain.h>
 
 namespace weir::internal {
 
@@ -9,6 +10,10 @@ namespace weir::internal {
 bool may_skip_records(const AppOptions& options);
 
 enum class NewApplications : bool { kKeepTopics, kHandOver };
+
+// Whether a new application whose input has one partition gets the topology below.
+PassChoice direct_calls_in_service(const Topology& topology, const AppOptions& options,
+                                   NewApplications new_ones);
 
 // The topology with handovers, if the application has a single input task and has never stored those
 // repartitions. Otherwise it returns `topology`, whose start then adds the topics (docs/adr/0069).
