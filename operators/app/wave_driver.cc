@@ -108,6 +108,7 @@ Status WaveDriver::open_exchanges(RecordSink& sink) {
       return Error(Errc::kUnknownTopic, "the partitions of topic " + name + " have changed");
     }
     std::vector<std::unique_ptr<Exchange::Reader>> readers;
+    readers.reserve(topic.readers.size());
     for (const auto& [task, input] : topic.readers) {
       readers.push_back(std::make_unique<PassedInput>(*task, input, passed_));
     }

@@ -30,10 +30,7 @@ void for_each_task(std::span<const WaveGroup::Part> parts, Visit visit) {
 }  // namespace
 
 WaveGroup::WaveGroup(AppCore& core, std::vector<Part> parts, std::size_t wave_bytes)
-    : core_(core),
-      parts_(std::move(parts)),
-      wave_bytes_(wave_bytes),
-      wave_records_(kWaveRecordsMax / 16) {}
+    : core_(core), parts_(std::move(parts)), wave_bytes_(wave_bytes) {}
 
 void WaveGroup::set_end(Stamp end) {
   end_ = end;
@@ -219,6 +216,23 @@ Stamp WaveGroup::lowest_of(Task& task) const {
   return lowest;
 }
 
+Stamp WaveGroup::lowest_of(const Part& part) const {
+  Stamp lowest = kStampMax;
+  for (const Exchange* exchange : part.inputs) {
+    lowest = std::min(lowest, exchange->lowest());
+  }
+  for (Task* task : part.tasks) {
+    lowest = std::min(lowest, lowest_of(*task));
+  }
+  for (const auto& [task, fifo, end] : inputs_) {
+    if (task->id().sub_topology == part.index &&
+        (task->buffered(fifo) != 0 || task->fifos().position(fifo) < end)) {
+      lowest = std::min(lowest, task->order()->next_of(fifo));
+    }
+  }
+  return lowest;
+}
+
 // A frontier follows only the records that the part gets, so that one which another part has
 // discarded cannot move it.
 Stamp WaveGroup::wanted_frontier(const Part& part) const {
@@ -261,7 +275,6 @@ void WaveGroup::raise_frontiers() {
   if (inputs_.empty() || growth_version_ != core_.growth().version()) {
     return;
   }
-  auto input = inputs_.begin();
   for (Part& part : parts_) {
     const std::vector<std::size_t>& upstream = core_.order().plan().parts[part.index].upstream;
     Stamp frontier = wanted_frontier(part);
@@ -272,19 +285,7 @@ void WaveGroup::raise_frontiers() {
     if (std::ranges::none_of(part.inputs, &Exchange::is_delivering)) {
       raise(part, frontier);
     }
-    part.lowest = kStampMax;
-    for (const Exchange* exchange : part.inputs) {
-      part.lowest = std::min(part.lowest, exchange->lowest());
-    }
-    for (Task* task : part.tasks) {
-      part.lowest = std::min(part.lowest, lowest_of(*task));
-    }
-    for (; input != inputs_.end() && input->task->id().sub_topology == part.index; ++input) {
-      const Task& task = *input->task;
-      if (task.buffered(input->fifo) != 0 || task.fifos().position(input->fifo) < input->end) {
-        part.lowest = std::min(part.lowest, task.order()->next_of(input->fifo));
-      }
-    }
+    part.lowest = lowest_of(part);
   }
 }
 

@@ -69,13 +69,14 @@ class WaveGroup {
   Outlook look_ahead() const;
   void set_end(Stamp end);
   Stamp lowest_of(Task& task) const;
+  Stamp lowest_of(const Part& part) const;
   Stamp wanted_frontier(const Part& part) const;
   void raise(const Part& part, Stamp frontier);
 
   AppCore& core_;
   std::vector<Part> parts_;
   const std::size_t wave_bytes_;
-  std::size_t wave_records_;
+  std::size_t wave_records_ = 256;   // until their size is known
   std::size_t delivered_bytes_ = 0;  // the most that an exchange had in this wave
   // A round covers the records that were stored when it began.
   std::vector<Input> inputs_;  // by task; empty without a round

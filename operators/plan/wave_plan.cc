@@ -83,15 +83,16 @@ void add_groups(const OrderPlan& order, WavePlan& waves) {
 WavePlan plan_waves(const Plan& plan, const OrderPlan* order) {
   WavePlan waves;
   waves.parts.resize(plan.sub_topologies.size());
+  const OrderPlan by_arrival;
+  const OrderPlan& ordering = order == nullptr ? by_arrival : *order;
   const auto component_of = [&](const std::string& topic) {
     const NodeId sink = topic_ends(plan, topic, NodeKind::kSink).front();
-    return order->parts[order->part_of[sink]].component;
+    return ordering.parts[ordering.part_of[sink]].component;
   };
   std::vector<WavePlan::Topic> candidates;
   std::map<std::size_t, std::string> stored_in;  // an ordered topic, by component
   for (const RepartitionTopic& planned : plan.repartition_topics) {
-    WavePlan::Topic topic{
-        planned.name, {}, 0, order != nullptr && order->topics.contains(planned.name)};
+    WavePlan::Topic topic{planned.name, {}, 0, ordering.topics.contains(planned.name)};
     std::string reason = find_ends(plan, topic);
     if (reason.empty()) {
       candidates.push_back(std::move(topic));

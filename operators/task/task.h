@@ -28,7 +28,6 @@
 #include <weir/runtime/backend.h>
 #include <weir/state/key_value_store.h>
 
-#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -121,8 +120,12 @@ class Task final : private ProcessorHost {
     return fifos_.buffered(index) + readers_[index].staged.size();
   }
   bool has_buffered() const {
-    return !fifos_.empty() ||
-           std::ranges::any_of(readers_, [](const Reader& one) { return one.staged.size() != 0; });
+    for (std::size_t index = 0; index < readers_.size(); ++index) {
+      if (buffered(index) != 0) {
+        return true;
+      }
+    }
+    return false;
   }
   // Extracts the timestamps of an input's next records, up to this many.
   void look_ahead(std::size_t index, std::size_t records) { admit(index, records); }

@@ -546,9 +546,8 @@ class JsonScanner {
       at = skip_space(at);
     }
     // An unknown name can be another spelling of a missing one.
-    return missing == 0 || (!(is_plain_ && has_unknown) && clear_missing(missing, shape, object))
-               ? at + 1
-               : nullptr;
+    const bool may_be_misspelled = is_plain_ && has_unknown && missing != 0;
+    return !may_be_misspelled && clear_missing(missing, shape, object) ? at + 1 : nullptr;
   }
 
   static const JsonMember* find_member(const JsonShape& shape, std::string_view name) {

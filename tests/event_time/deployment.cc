@@ -179,10 +179,12 @@ Status Deployment::run(Instance& instance, const std::function<Status()>& work) 
 }
 
 void Deployment::on_call(Instance& instance, InterruptedBackend::Call call) {
-  if (call != InterruptedBackend::Call::kRead && instance.calls_left > 0 &&
-      --instance.calls_left == 0) {
-    instance.backend->die();
-    return;
+  if (call != InterruptedBackend::Call::kRead && instance.calls_left > 0) {
+    --instance.calls_left;
+    if (instance.calls_left == 0) {
+      instance.backend->die();
+      return;
+    }
   }
   // Reads are far more frequent than the calls of a commit.
   constexpr std::array<std::uint32_t, 3> kOdds{150, 30, 6};

@@ -40,9 +40,9 @@ void set_time(InputLine& line, Result<internal::ExactTime> time) {
 }
 
 void take_time(InputLine& line, const internal::TimestampExtractor& time, const void* object) {
-  static const RecordContext kNoContext{};
+  static const RecordContext no_context{};
   try {
-    line.time = time.time_of(nullptr, object, kNoContext);
+    line.time = time.time_of(nullptr, object, no_context);
   } catch (...) {
     line.time_error = internal::current_function_error();
   }
