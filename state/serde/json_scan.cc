@@ -540,7 +540,7 @@ class JsonScanner {
         return nullptr;
       }
       offer(wanted, name, {value, at});
-      has_unknown = has_unknown || member == nullptr;
+      has_unknown |= member == nullptr;
       missing &=
           member == nullptr ? missing : ~(std::uint64_t{1} << (member - shape.members.data()));
       at = skip_space(at);
