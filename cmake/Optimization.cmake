@@ -1,64 +1,34 @@
-# How much each source file is optimized when files are compiled in groups (docs/adr/0008).
+# How much the sources of each folder are optimized when files are compiled in groups (docs/adr/0008).
 #
-#                              hot    warm   cold
-#   Release, RelWithDebInfo    -O2    -O1    -Og     With g++, -O1 takes about 0.7 and -Og 0.6 of the time of -O2.
-#   Local                      -O2    -O0    -O0     With clang, -O1 takes almost as long as -O2.
+#   hot    -O2    Any folder that is not listed here, so that a new or moved file cannot be slow by mistake.
+#   warm   -O1    With g++, this takes about 0.7 of the time of -O2,
+#   cold   -Og    and this 0.6.
 #
-# A file that neither list matches is warm.
+# A folder includes its subfolders. The build type Local has its own rule in LocalOptimization.cmake.
 
-# Runs for every record, batch or request.
-set(weir_hot_sources
-  "^runtime/(base|lane)/"
-  "^log/format/(record/|protocol/(wire|frame))"
-  "^log/storage/(wal/write_ahead_log|wal/wal_f(ormat|ramer)|compaction/(batch_|offset_map))"
-  "^log/storage/(segment/(batch_|segment\\.|segment_lookup)|partition/(local_partition(_read|_flush)?\\.|batch_|tail_))"
-  "^log/client/common/(batch_accumulator|consumer\\.|producer_core|record_router|round_writer|sink_producer|topic_part)"
-  "^log/client/(embedded/(embedded_(producer|sink|source)|producer\\.|sender)|kafka/(fetcher|kafka_s|partition_buffer))"
-  "^log/server/broker/(connection|consumer_read|fetch_|produce_handler|router|wait_list)"
-  "^log/server/socket/(connection\\.|event_loop|frame_buffer|response_queue|socket_stream|tcp_transport)"
-  "^log/cluster/replica/(fetch|leader_state|replica\\.)"
-  "^state/(store|timed|spill)/" "^state/serde/(field_codec|json_|list_serde|packed_row|scaled_number|serde\\.)"
-  "^state/schemas/json_schema_(node|pattern\\.|validator)"
-  "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
-  "^operators/(task|window|calendar|join|changes)/" "^operators/upgrade/(placement_|key_)"
-  "^operators/app/(input_scheduler|misplaced_keys|task_inputs|worker)"
-  "^operators/session/(session_(effects|rows|store|turns|types|worker)|family_source|pending_effects|output_)"
-  "^apps/(nexmark/.*_queries|word_count/)"
-  "^apps/cli/(backfill|readable_json|sorted_rows|write_order)" "^apps/lib/input/(json/|[a-z_]+\\.cc)"
-  "^apps/lib/main/(csv_results|result_|record_|row_decoder|run_files|sorted_input|spool)"
-  "^apps/lib/main/(history_log|ordered_run|output_comparison|plain_records|time_cut|transient_)"
-  "^apps/examples/(count_words|price_bars|rises|temperatures)"
-  "^apps/lib/import/(core/(fenced|topic)_writer|postgres/(ch|replication_|row_|slot_reader|value_))"
-  "^apps/weir/(line_parser|named_fields|produce_command)"
-  "^apps/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
-  "^bench/")
-if(weir_is_local)
-  # These are fast enough at -O1, but not at -O0.
-  list(APPEND weir_hot_sources
-    "/(host_owned|system_clock|rocksdb_store|topic_serde|partitioned_rows|read_only_store|store_reader|result_view)\\."
-    "^runtime/testing/memory_" "^tests/crash/support/.*ledger")
-endif()
+# Nothing here runs for every record or batch of a stream application.
+set(weir_warm_folders
+  apps/chat_sessions apps/lib/export apps/orders apps/weir
+  log/cluster/controller log/cluster/net log/cluster/node log/cluster/raft log/coordinator/group log/coordinator/share
+  log/directory log/inspect/stored log/inspect/verify log/s3 log/server/security log/storage/remote log/storage/tiering
+  operators/instances operators/query operators/testing operators/upgrade
+  runtime/http runtime/testing state/checkpoint tests)
 
-# Options, planning, administration, reports and messages. These patterns take precedence.
-set(weir_cold_sources
-  "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
-  "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)" "^apps/console_demo/"
-  "^apps/examples/(avro_orders|cafe|chat_bot|doors|first_visits|quoted_trades|sales|webhooks)"
-  "^apps/lib/(console|registry)/" "^apps/lib/report/(app|cluster_|dead_|diagnos|finding|group_|log_|offset_|session_|topic_)"
-  "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
-  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|import|serve|topic_(delete|grow))_command)"
-  "^log/(backup/|server/(admin|shared)/|format/metadata/|inspect/dump/)"
-  "^log/server/broker/(acl_handler|api_versions|config_|(backup|cluster|feature|log_dir|quota|reassignment|scram)_handler)"
-  "^log/server/security/(certificate_subject|principal_mapper|user_)"
-  "^log/directory/(directory_(inventory|layout|owner|recovery)|local_controller|metadata_(log|store)|topic_|tiering_)"
-  "^log/client/(embedded/(embedded_admin|log_repair)|kafka/(kafka_admin|topic_catalog))"
-  "^operators/(plan/|instances/(group_view|peers|store_pool)|upgrade/(accepted|changelog|companion|downgrade|input_))"
-  "^operators/upgrade/(migration_|offset_handover|plan_|state_migrator)"
-  "^operators/app/(app\\.|application_state|frontier_check|internal_topic_manager|take_snapshot|.*_warnings)"
-  "^state/(registry/|schemas/(.*_compatibility|json_schema_(bundle|containers|keywords|meta|pattern_syntax|resources|values)|protobuf_(file|imports)|registry_json))"
-  "^state/avro/schema_(parser|text)")
+# Planning, administration and reports.
+set(weir_cold_folders
+  apps/console_demo apps/lib/console apps/lib/registry apps/lib/report
+  log/backup log/format/metadata log/inspect/dump log/server/admin log/server/shared
+  operators/plan state/registry)
+
+foreach(folder IN LISTS weir_warm_folders weir_cold_folders)
+  if(PROJECT_IS_TOP_LEVEL AND NOT IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${folder})
+    message(FATAL_ERROR "cmake/Optimization.cmake lists the folder ${folder}, which does not exist. Correct or remove it.")
+  endif()
+endforeach()
+list(TRANSFORM weir_warm_folders REPLACE "(.+)" "^\\1/" OUTPUT_VARIABLE weir_warm_sources)
+list(TRANSFORM weir_cold_folders REPLACE "(.+)" "^\\1/" OUTPUT_VARIABLE weir_cold_sources)
 if(weir_is_local)
-  list(APPEND weir_cold_sources "^apps/nexmark/")  # only a benchmark needs it to be fast
+  include(LocalOptimization)
 endif()
 
 # weir_matches_any(VARIABLE TEXT PATTERN...). One expression would not do, because CMake allows it only nine groups.
@@ -74,17 +44,23 @@ endfunction()
 
 # weir_temperature_of(VARIABLE SOURCE): hot, warm or cold. SOURCE is relative to the project's root.
 function(weir_temperature_of variable source)
-  weir_matches_any(is_hot ${source} ${weir_hot_sources})
-  weir_matches_any(is_cold ${source} ${weir_cold_sources})
-  if(weir_is_local AND is_cold)
-    set(${variable} warm PARENT_SCOPE)  # the same level, so they share groups
-  elseif(is_cold)
-    set(${variable} cold PARENT_SCOPE)
-  elseif(is_hot)
-    set(${variable} hot PARENT_SCOPE)
-  else()
-    set(${variable} warm PARENT_SCOPE)
+  if(weir_is_local)
+    weir_matches_any(is_hot ${source} ${weir_local_sources})
+    weir_matches_any(is_excluded ${source} ${weir_local_exclusions})
+    if(is_hot AND NOT is_excluded)
+      set(${variable} hot PARENT_SCOPE)
+    else()
+      set(${variable} warm PARENT_SCOPE)
+    endif()
+    return()
   endif()
+  set(${variable} hot PARENT_SCOPE)
+  foreach(temperature warm cold)
+    weir_matches_any(is_listed ${source} ${weir_${temperature}_sources})
+    if(is_listed)
+      set(${variable} ${temperature} PARENT_SCOPE)
+    endif()
+  endforeach()
 endfunction()
 
 # Weir chooses its own levels unless a parent project has chosen one. A debug build would only get more groups, each of

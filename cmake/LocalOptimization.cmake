@@ -1,0 +1,33 @@
+# The build type Local, which the demo and the tests use, is for a short build and not for speed (docs/adr/0056). It
+# compiles everything at -O0, except these files, without which the tests would take longer than their build saves.
+set(weir_local_sources
+  "^runtime/(base|lane)/"
+  "^log/format/(record/|protocol/(wire|frame))"
+  "^log/storage/(wal/write_ahead_log|wal/wal_f(ormat|ramer)|compaction/(batch_|offset_map))"
+  "^log/storage/(segment/(batch_|segment\\.|segment_lookup)|partition/(local_partition(_read|_flush)?\\.|batch_|tail_))"
+  "^log/client/common/(batch_accumulator|consumer\\.|producer_core|record_router|round_writer|sink_producer|topic_part)"
+  "^log/client/(embedded/(embedded_(producer|sink|source)|producer\\.|sender)|kafka/(fetcher|kafka_s|partition_buffer))"
+  "^log/server/broker/(connection|consumer_read|fetch_|produce_handler|router|wait_list)"
+  "^log/server/socket/(connection\\.|event_loop|frame_buffer|response_queue|socket_stream|tcp_transport)"
+  "^log/cluster/replica/(fetch|leader_state|replica\\.)"
+  "^state/(store|timed|spill)/" "^state/serde/(field_codec|json_|list_serde|packed_row|scaled_number|serde\\.)"
+  "^state/schemas/json_schema_(node|pattern\\.|validator)"
+  "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
+  "^operators/(task|window|calendar|join|changes)/" "^operators/upgrade/(placement_|key_)"
+  "^operators/app/(input_scheduler|misplaced_keys|task_inputs|worker)"
+  "^operators/session/(session_(effects|rows|store|turns|types|worker)|family_source|pending_effects|output_)"
+  "^apps/word_count/"
+  "^apps/cli/(backfill|readable_json|sorted_rows|write_order)" "^apps/lib/input/(json/|[a-z_]+\\.cc)"
+  "^apps/lib/main/(csv_results|result_|record_|row_decoder|run_files|sorted_input|spool)"
+  "^apps/lib/main/(history_log|ordered_run|output_comparison|plain_records|time_cut|transient_)"
+  "^apps/examples/(count_words|price_bars|rises|temperatures)"
+  "^apps/lib/import/(core/(fenced|topic)_writer|postgres/(ch|replication_|row_|slot_reader|value_))"
+  "^apps/weir/(line_parser|named_fields|produce_command)"
+  "^apps/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
+  "^bench/"
+  "/(host_owned|system_clock|rocksdb_store|topic_serde|partitioned_rows|read_only_store|store_reader|result_view)\\."
+  "^runtime/testing/memory_" "^tests/crash/support/.*ledger")
+
+set(weir_local_exclusions
+  "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
+  "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)")
