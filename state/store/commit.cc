@@ -187,6 +187,9 @@ void KeyValueStore::promote_entries() {
   bool has_dead = false;
   for (std::size_t i = 0; i < scope_.size();) {
     const internal::FairMutex::Lock latch(latch_);
+    if (i == 0 && key_index_ != nullptr) {
+      key_index_->drop_deleted_segments();
+    }
     for (const std::size_t end = std::min(scope_.size(), i + kPromoteSlice); i < end; ++i) {
       prefetch_behind(scope_, i);
       if (key_index_ != nullptr) {

@@ -1,10 +1,12 @@
 #include "state/store/key_index.h"
 
 #include "state/store/checkpointer.h"
+#include "state/store/entries.h"
 #include "state/store/indexed_checkpoint.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/row_key.h>
+#include <weir/state/timed_store.h>
 
 #include <algorithm>
 #include <array>
@@ -15,11 +17,6 @@
 
 namespace weir::state {
 namespace {
-
-// The sizes of the containers' nodes and slots, with allocator overhead.
-constexpr std::size_t kIndexBytesPerRow = 64;
-constexpr std::size_t kIndexBytesPerKey = 80;
-constexpr std::size_t kIndexBytesPerMap = 64;
 
 constexpr std::size_t kFetchRowsMax = 1024;
 constexpr std::size_t kFetchBytesMax = 256U << 10U;
@@ -40,8 +37,8 @@ class KeyIndex::Page {
         hash_(KeyValueStore::hash(key)),
         view_(view),
         reverse_(range.reverse),
-        first_(range.from, index.position_of({.start = kEarliestTime}).second),
-        last_(range.to, index.position_of({.start = kLatestTime, .sequence = UINT32_MAX}).second),
+        first_(range.from, position_of({.start = kEarliestTime}).second),
+        last_(range.to, position_of({.start = kLatestTime, .sequence = UINT32_MAX}).second),
         limit_(range.reverse ? 1 : 16) {}
 
   Status fill() {
@@ -51,18 +48,13 @@ class KeyIndex::Page {
       latch.emplace(store_.latch_);
     }
     WEIR_TRY(open_stored());
-    const Key* const found = index_.find(key(), hash_);
-    if (found != nullptr && found->rows == nullptr) {
-      const std::array only{std::pair(index_.position_in(*found->any), found->any)};
-      if (only[0].first >= first_ && only[0].first <= last_) {
-        WEIR_TRY(merge(only.begin(), only.end()));
-      }
-    } else if (found != nullptr) {
-      const auto begin = found->rows->lower_bound(first_);
-      const auto end = found->rows->upper_bound(last_);
-      WEIR_TRY(reverse_ ? merge(std::reverse_iterator(end), std::reverse_iterator(begin))
-                        : merge(begin, end));
+    const auto begin = index_.segments_.lower_bound(index_.segment_of(first_.first));
+    const auto end = index_.segments_.upper_bound(index_.segment_of(last_.first));
+    for (auto segment = begin; segment != end; ++segment) {
+      segment->second.prefetch(hash_);
     }
+    WEIR_TRY(reverse_ ? add_segments(std::reverse_iterator(end), std::reverse_iterator(begin))
+                      : add_segments(begin, end));
     return stored_ == nullptr ? Status() : add_stored_before(nullptr);
   }
 
@@ -96,6 +88,9 @@ class KeyIndex::Page {
     std::size_t size;
   };
 
+  Position position_of(const TimedRow& row) const {
+    return IndexSegment::position_of(index_.kind_, row);
+  }
   ByteView key() const { return {buffer_.data(), key_size_}; }
   bool is_full() const { return rows_ == limit_ || buffer_.size() - key_size_ > kFetchBytesMax; }
 
@@ -106,6 +101,28 @@ class KeyIndex::Page {
     const Header header{position.first, position.second, value->timestamp, value->value.size()};
     buffer_.append(reinterpret_cast<const char*>(&header), sizeof(header)).append(value->value);
     ++rows_;
+  }
+
+  template <class Iterator>
+  Status add_segments(Iterator segment, const Iterator& end) {
+    for (; segment != end && !is_full(); ++segment) {
+      if (const IndexSegment::Key* const found = segment->second.find(key(), hash_)) {
+        WEIR_TRY(add_rows(segment->second, *found));
+      }
+    }
+    return {};
+  }
+
+  Status add_rows(const IndexSegment& segment, const IndexSegment::Key& found) {
+    if (found.rows == nullptr) {
+      const std::array only{std::pair(segment.position_in(*found.any), found.any)};
+      const bool is_in_range = only[0].first >= first_ && only[0].first <= last_;
+      return is_in_range ? merge(only.begin(), only.end()) : Status();
+    }
+    const auto begin = found.rows->lower_bound(first_);
+    const auto end = found.rows->upper_bound(last_);
+    return reverse_ ? merge(std::reverse_iterator(end), std::reverse_iterator(begin))
+                    : merge(begin, end);
   }
 
   template <class Iterator>
@@ -149,7 +166,7 @@ class KeyIndex::Page {
       std::string row_key(
           stored_->key().substr(stored_->key().size() - row_prefix_size(index_.kind_)));
       row_key += key();
-      const Position position = index_.position_of(parse_row_key(index_.kind_, row_key));
+      const Position position = position_of(parse_row_key(index_.kind_, row_key));
       if (end != nullptr && (reverse_ ? position < *end : position > *end)) {
         break;
       }
@@ -174,7 +191,7 @@ class KeyIndex::Page {
       if (row->size() < sizeof(Timestamp)) {
         return store_.short_value(row->size());
       }
-      add(index_.position_of(parse_row_key(index_.kind_, found_[i])),
+      add(position_of(parse_row_key(index_.kind_, found_[i])),
           ValueView{ByteView(*row).substr(sizeof(Timestamp)), load_be<Timestamp>(row->data())});
     }
     return {};
@@ -196,16 +213,53 @@ class KeyIndex::Page {
   std::vector<std::string> found_;  // row keys whose values are read next
 };
 
-KeyIndex::Position KeyIndex::position_of(const TimedRow& row) const {
-  return {row.time, kind_ == StoreKind::kSession ? row.start : std::int64_t{row.sequence}};
+std::int64_t KeyIndex::segment_of(Timestamp time) const {
+  return expires_segments() ? (time / segment_ms_) - (time % segment_ms_ < 0 ? 1 : 0) : 0;
 }
 
-KeyIndex::Position KeyIndex::position_in(const Entry& entry) const {
-  return position_of(parse_row_key(kind_, KeyValueStore::key(entry)));
+std::int64_t KeyIndex::segment_of(const Entry& entry) const {
+  return segment_of(TimedStore::load_time(entry.key_view().data()));
 }
 
-KeyIndex::Key* KeyIndex::find(ByteView key, std::uint64_t hash) {
-  return keys_.find(hash, [&](const Key& known) { return record_key(*known.any) == key; });
+Timestamp KeyIndex::segment_start(Timestamp time) const {
+  return segment_of(time) * segment_ms_;
+}
+
+void KeyIndex::visit_segments_before(Timestamp start,
+                                     const std::function<void(Entry&)>& visit) const {
+  const auto end = segments_.lower_bound(segment_of(start));
+  for (auto segment = segments_.begin(); segment != end; ++segment) {
+    const std::vector<Entry*>& rows = segment->second.rows();
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      prefetch_behind(rows, i);
+      visit(*rows[i]);
+    }
+  }
+}
+
+void KeyIndex::drop_deleted_segments() {
+  const auto is_deleted = [](const Entry* row) { return KeyValueStore::value(*row).is_null(); };
+  while (expires_segments() && !segments_.empty() &&
+         std::ranges::all_of(segments_.begin()->second.rows(), is_deleted)) {
+    for (Entry* const row : segments_.begin()->second.rows()) {
+      row->clear_flag(Entry::kIndexed);
+    }
+    bytes_ -= segments_.begin()->second.bytes();
+    segments_.erase(segments_.begin());
+  }
+}
+
+void KeyIndex::prefetch(ByteView key, Timestamp time) const {
+  if (const auto segment = segments_.find(segment_of(time)); segment != segments_.end()) {
+    segment->second.prefetch(KeyValueStore::hash(key));
+  }
+}
+
+void KeyIndex::prefetch(const Entry& entry) const {
+  if ((entry.flags & Entry::kIndexed) != 0) {
+    const TimedRow row = parse_row_key(kind_, entry.key_view());
+    prefetch(row.key, row.time);
+  }
 }
 
 void KeyIndex::prefetch_deletion_behind(const std::vector<Entry*>& scope, std::size_t i) const {
@@ -237,42 +291,26 @@ void KeyIndex::update(Entry& entry) {
     remove(entry);
     return;
   }
-  const std::uint64_t hash = KeyValueStore::hash(record_key(entry));
-  if (Key* const found = find(record_key(entry), hash); found == nullptr) {
-    keys_.insert(hash, {.any = &entry});
-    bytes_ += kIndexBytesPerKey;
-  } else {
-    if (found->rows == nullptr) {
-      found->rows = std::make_unique<Rows>(Rows{{position_in(*found->any), found->any}});
-      bytes_ += kIndexBytesPerMap + kIndexBytesPerRow;
-    }
-    found->rows->emplace_hint(found->rows->end(), position_in(entry), &entry);
-    bytes_ += kIndexBytesPerRow;
-  }
-  entry.flags |= Entry::kIndexed;
+  const auto [segment, is_new] = segments_.try_emplace(segment_of(entry), kind_);
+  bytes_ -= is_new ? 0 : segment->second.bytes();
+  segment->second.add(entry);
+  bytes_ += segment->second.bytes();
 }
 
 void KeyIndex::remove(Entry& entry) {
-  const ByteView key = record_key(entry);
-  Key* const found = keys_.find(KeyValueStore::hash(key), [&](const Key& known) {
-    return known.any == &entry || record_key(*known.any) == key;
-  });
-  WEIR_ASSERT(found != nullptr);
-  if (found->rows != nullptr) {
-    found->rows->erase(position_in(entry));
-    bytes_ -= kIndexBytesPerRow + (found->rows->empty() ? kIndexBytesPerMap : 0);
+  const auto segment = segments_.find(segment_of(entry));
+  WEIR_ASSERT(segment != segments_.end());
+  bytes_ -= segment->second.bytes();
+  segment->second.remove(entry);
+  if (segment->second.empty()) {
+    segments_.erase(segment);
+  } else {
+    bytes_ += segment->second.bytes();
   }
-  if (found->rows == nullptr || found->rows->empty()) {
-    keys_.erase(found);
-    bytes_ -= kIndexBytesPerKey;
-  } else if (found->any == &entry) {
-    found->any = found->rows->rbegin()->second;
-  }
-  entry.clear_flag(Entry::kIndexed);
 }
 
 void KeyIndex::clear() {
-  keys_ = {};
+  segments_.clear();
   bytes_ = 0;
 }
 

@@ -248,7 +248,7 @@ void KeyValueStore::reclaim_deleted() {
         index >= kAhead && is_unused(*table_.at(index - kAhead))) {
       const Entry& ahead = *table_.at(index - kAhead);
       table_.prefetch_slot(ahead);
-      if ((ahead.flags & Entry::kIndexed) != 0) {
+      if (key_index_ != nullptr) {
         key_index_->prefetch(ahead);
       }
     }

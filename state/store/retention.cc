@@ -2,6 +2,7 @@
 
 #include "state/store/checkpointer.h"
 #include "state/store/evictor.h"
+#include "state/store/key_index.h"
 #include "state/store/version_flags.h"
 
 #include <weir/state/row_key.h>
@@ -118,15 +119,28 @@ Status Retention::before_changelog() {
   const Timestamp before = horizon();
   writes_since_pass_ += store_.scope_.size();
   prune_scope(before);
+  const std::optional<Timestamp> pass = due_pass(before);
+  if (!pass.has_value()) {
+    return {};
+  }
+  expire_resident(*pass);
+  return expire_stored(*pass);
+}
+
+bool Retention::expires_segments() const {
+  return store_.key_index_ != nullptr && store_.key_index_->expires_segments();
+}
+
+std::optional<Timestamp> Retention::due_pass(Timestamp before) const {
+  if (expires_segments()) {
+    const Timestamp start = store_.key_index_->segment_start(before);
+    return is_behind_ || start > expired_before_ ? std::optional(start) : std::nullopt;
+  }
   // A pass reads the whole table, so it waits until enough time or enough writes have passed.
   const bool is_due =
       is_behind_ || time_before(before, schema_.retention_ms / 4) > expired_before_ ||
       (before > expired_before_ && writes_since_pass_ >= store_.table_.end_index() / 4);
-  if (!is_due) {
-    return {};
-  }
-  expire_resident(before);
-  return expire_stored(before);
+  return is_due ? std::optional(before) : std::nullopt;
 }
 
 bool Retention::is_out_of_memory(std::size_t rows_visited) {
@@ -165,15 +179,21 @@ void Retention::prune_scope(Timestamp before) {
 
 void Retention::expire_resident(Timestamp before) {
   std::size_t absent = 0;
-  for (std::uint32_t index = 0; index < store_.table_.end_index(); ++index) {
-    Entry& entry = *store_.table_.at(index);
-    if ((entry.flags & Entry::kLive) == 0 || row_time(&entry) >= before) {
-      continue;
-    }
+  const auto expire = [&](Entry& entry) {
     if (KeyValueStore::value(entry).is_null()) {
       ++absent;
     } else {
       erase(entry);
+    }
+  };
+  if (expires_segments()) {
+    store_.key_index_->visit_segments_before(before, expire);
+  } else {
+    for (std::uint32_t index = 0; index < store_.table_.end_index(); ++index) {
+      Entry& entry = *store_.table_.at(index);
+      if ((entry.flags & Entry::kLive) != 0 && row_time(&entry) < before) {
+        expire(entry);
+      }
     }
   }
   store_.deletes_ = std::max(store_.deletes_, absent);

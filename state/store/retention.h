@@ -3,6 +3,7 @@
 #include <weir/state/key_value_store.h>
 
 #include <atomic>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -54,6 +55,9 @@ class Retention {
   bool is_out_of_memory(std::size_t rows_visited);
   void erase(Entry& entry);
   void prune_scope(Timestamp before);
+  // The time before which a pass deletes the rows, if one is due.
+  std::optional<Timestamp> due_pass(Timestamp before) const;
+  bool expires_segments() const;
   void expire_resident(Timestamp before);
   Status expire_stored(Timestamp before);
   Status expire_versions(std::size_t writes);

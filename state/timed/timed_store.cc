@@ -135,7 +135,7 @@ Result<TimedStore::Entry*> TimedStore::entry_of(const TimedRow& row) {
 }
 
 void TimedStore::prefetch(const TimedRow& row) {
-  store_->key_index_->prefetch(row.key);
+  store_->key_index_->prefetch(row.key, row.time);
   row_key_.clear();
   append_row_key(schema().kind, row, row_key_);
   store_->prefetch(KeyValueStore::hash(row_key_));

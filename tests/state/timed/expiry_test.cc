@@ -4,6 +4,8 @@
 #include <weir/state/versioned_store.h>
 
 #include <algorithm>
+#include <random>
+#include <set>
 #include <thread>
 
 namespace weir::state::testing {
@@ -33,6 +35,77 @@ TEST(TimedStoreExpiry, MemoryCheckpointAndChangelogStayBounded) {
       }
       EXPECT_LE(world.sink.fold().size(), 400U);
     }
+  }
+}
+
+std::multiset<Timestamp> logged_times(const StoreWorld& world) {
+  std::multiset<Timestamp> times;
+  for (const auto& [key, row] : world.sink.fold()) {
+    times.insert(row.second);
+  }
+  return times;
+}
+
+// The segments are [-100, 0), [0, 100) and so on.
+TEST(TimedStoreExpiry, ASegmentOfDuplicatesExpiresWhenItsLastMillisecondHas) {
+  StoreWorld world(
+      {.name = "", .schema = {.kind = StoreKind::kWindowWithDuplicates, .retention_ms = 400}});
+  WindowByteStore rows(*world.store);
+  const auto commit_row = [&](Timestamp time) {
+    EXPECT_TRUE(rows.put("key", time, ByteView("value"), time + 1000).value());
+    EXPECT_TRUE(world.commit().ok());
+    return *logged_times(world).begin() - 1000;
+  };
+  for (const Timestamp time : {-100, -1, 0, 99, 100, 399}) {
+    EXPECT_EQ(commit_row(time), -100);
+  }
+  EXPECT_EQ(commit_row(400), 0);
+  EXPECT_EQ(commit_row(499), 0);
+  EXPECT_EQ(commit_row(500), 100);
+  EXPECT_EQ(commit_row(2000), 2000);
+}
+
+TEST(TimedStoreExpiry, SegmentsExpireAcrossEvictionsRollbacksAndRestarts) {
+  constexpr Timestamp kRetention = 2000;
+  for (const std::int64_t budget : {0, 400'000}) {
+    StoreWorld world(
+        {.name = "",
+         .schema = {.kind = StoreKind::kWindowWithDuplicates, .retention_ms = kRetention},
+         .memory_max_bytes = budget});
+    std::mt19937 random(7);
+    std::multiset<Timestamp> expected;
+    std::size_t peak = 0;
+    for (Timestamp now = 100; now <= 12'000; now += 100) {
+      std::vector<Timestamp> times = {now};
+      std::generate_n(std::back_inserter(times), 150,
+                      [&] { return now - static_cast<Timestamp>(random() % 100); });
+      for (const Timestamp time : times) {
+        const std::string key = std::to_string(random() % 2000);
+        ASSERT_TRUE(WindowByteStore(*world.store).put(key, time, ByteView("v"), time).value());
+      }
+      if (random() % 8 == 0) {
+        ChangelogSink aborted;
+        ASSERT_TRUE(world.store->write_changelog(aborted, 0, PartitionId(0)).ok());
+        world.store->roll_back();
+        continue;
+      }
+      ASSERT_TRUE(world.commit().ok());
+      peak = std::max(peak, world.store->bytes_used());
+      expected.insert(times.begin(), times.end());
+      expected.erase(expected.begin(), expected.lower_bound((now - kRetention) / 500 * 500));
+      if (now % 500 == 400) {  // a pass that has stopped at the budget has had time to finish
+        ASSERT_EQ(logged_times(world), expected) << now;
+      }
+      if (random() % 16 == 0) {
+        ASSERT_TRUE(world.store->wait_checkpoint().ok());
+        ASSERT_TRUE(world.store->begin_checkpoint().ok());
+        ASSERT_TRUE(world.store->wait_checkpoint().ok());
+        world.crash();
+        ASSERT_TRUE(world.store->finish_restore(position_at(world.sink.log.size())).ok());
+        ASSERT_TRUE(world.store->warm_some(1000).ok());
+      }
+    }
+    EXPECT_LT(peak, budget == 0 ? 1'500'000 : budget);
   }
 }
 
