@@ -17,6 +17,15 @@ constexpr std::size_t kLanesInCache = 2'048;
 // What another core wrote.
 constexpr std::size_t kRecordAhead = 8;
 
+// The first lines; the hardware continues. GCC drops the calls of a function that only prefetches,
+// unless it is inlined first.
+[[gnu::always_inline]] inline void prefetch_bytes(ByteView bytes) {
+  const std::size_t size = std::min<std::size_t>(bytes.size(), 128);
+  __builtin_prefetch(bytes.data());
+  __builtin_prefetch(bytes.data() + (size / 2));
+  __builtin_prefetch(bytes.data() + size);
+}
+
 }  // namespace
 
 LaneShard::LaneShard(const LaneOptions& options, std::uint64_t seed)
@@ -186,7 +195,6 @@ void LaneShard::prefetch(std::span<const Delivery> records, std::size_t at) cons
       __builtin_prefetch(ahead.record);
       __builtin_prefetch(ahead.session.view_or_empty().data());
     }
-    __builtin_prefetch(record.record->value.view_or_empty().data());  // for its handler, soon
     WEIR_ASSERT(record.partition < partitions_.size() && partitions_[record.partition].is_open);
     Partition& partition = partitions_[record.partition];
     std::uint32_t index = find_lane(record.partition, record.session, record.hash);
@@ -417,11 +425,39 @@ inline void LaneShard::note_start(const Lane& lane, const RecordNode& node) {
   }
 }
 
+// Lanes take turns, so their records do not run in the order in which they lie in memory. This
+// loads one more step for each of the three records that probably run next: value, view and node.
+[[gnu::always_inline]] inline void LaneShard::prefetch_after(const Lane& lane,
+                                                             const Partition& partition) const {
+  std::uint32_t ready = partition.ready_head;
+  const auto or_next_lane = [&](std::uint32_t node) {
+    if (node == kNone && ready != kNone) {
+      node = lanes_[ready].head;
+      ready = lanes_[ready].next;
+    }
+    return node;
+  };
+  const std::uint32_t first = or_next_lane(lane.head);
+  if (first == kNone) {
+    return;
+  }
+  prefetch_bytes(nodes_[first].record->value.view_or_empty());
+  const std::uint32_t second = or_next_lane(nodes_[first].next);
+  if (second == kNone) {
+    return;
+  }
+  prefetch_bytes({reinterpret_cast<const char*>(nodes_[second].record), sizeof(RecordView)});
+  if (const std::uint32_t third = or_next_lane(nodes_[second].next); third != kNone) {
+    __builtin_prefetch(&nodes_[third]);
+  }
+}
+
 void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
   Lane& lane = lanes_[index];
   const RecordNode& node = nodes_[lane.current];
   const Partition& partition = partition_of(lane);
   note_start(lane, node);
+  prefetch_after(lane, partition);
   lane.state = LaneState::kRunning;
   lane.pause = LanePause::kNoPause;
   lane.is_interrupted = false;

@@ -262,6 +262,7 @@ class LaneShard {
   void complete(std::uint32_t index, std::uint32_t node, Fate fate);
   void push_completion(const Lane& lane, const RecordNode& node, Fate fate, bool releases);
   void release_node(Partition& partition, std::uint32_t node);
+  void prefetch_after(const Lane& lane, const Partition& partition) const;
   void note_start(const Lane& lane, const RecordNode& node);
   // The lane's current record runs.
   void run(std::uint32_t index, Attempt& attempt, MonotonicTime now);
