@@ -15,8 +15,22 @@ namespace {
 constexpr std::size_t kQueuedBytesMax = 4U << 20U;
 // A larger record may exceed a limit of the client, which the topic's settings do not show.
 constexpr std::size_t kQueuedRecordBytesMax = 64U << 10U;
-constexpr std::size_t kEntriesPerLeaseCheck = 16;
+// Attempts share an entry, and so a check of the lease, up to this many outputs.
+constexpr std::size_t kEntryOutputsMax = 16;
 constexpr Duration kResendTimeMax = std::chrono::minutes(5);
+
+// An output that has its partition needs none.
+Result<KeyLayout> layout_for(const OutputRecord& output, const KeyedTopic& topic) {
+  return output.session_hash.has_value() ? topic.layout() : KeyLayout();
+}
+
+PartitionId partition_of(const OutputRecord& output, const KeyLayout& layout) {
+  return output.session_hash.has_value() ? place_output(output, layout) : output.partition;
+}
+
+std::vector<OutputRecord> moved_from(std::span<OutputRecord> outputs) {
+  return {std::make_move_iterator(outputs.begin()), std::make_move_iterator(outputs.end())};
+}
 
 }  // namespace
 
@@ -29,13 +43,9 @@ PartitionId place_output(const OutputRecord& output, const KeyLayout& layout) {
 }
 
 Status send_output(RecordSink& sink, const KeyedTopic& topic, const OutputRecord& output) {
-  PartitionId partition = output.partition;
-  if (output.session_hash.has_value()) {
-    WEIR_TRY_ASSIGN(const KeyLayout layout, topic.layout());
-    partition = place_output(output, layout);
-  }
+  WEIR_TRY_ASSIGN(const KeyLayout layout, layout_for(output, topic));
   const RecordRef record = output.ref();
-  return sink.send(topic.info().handle, partition, {&record, 1});
+  return sink.send(topic.info().handle, partition_of(output, layout), {&record, 1});
 }
 
 Status OutputQueue::open_topic(SinkTopic topic) {
@@ -45,8 +55,8 @@ Status OutputQueue::open_topic(SinkTopic topic) {
   return {};
 }
 
-Status OutputQueue::push(std::vector<OutputRecord> outputs,
-                         std::shared_ptr<const SessionPartition> source) {
+Status OutputQueue::push(std::span<OutputRecord> outputs,
+                         const std::shared_ptr<SessionPartition>& source) {
   std::size_t bytes = 0;
   bool is_queued = true;
   for (const OutputRecord& output : outputs) {
@@ -58,20 +68,30 @@ Status OutputQueue::push(std::vector<OutputRecord> outputs,
     // Only the sink knows whether a large record fits after compression.
     is_queued = is_queued && checked.ok() && output.bytes() <= kQueuedRecordBytesMax;
   }
-  Entry entry{std::move(outputs), std::move(source)};
   {
     const MutexLock lock(mutex_);
     is_queued = is_queued && failure_.ok() && queued_bytes_ < kQueuedBytesMax;
     if (is_queued) {
-      queued_.push_back(std::exchange(entry, {}));
+      enqueue(outputs, source);
       if (std::exchange(queued_bytes_, queued_bytes_ + bytes) > 0) {
         return {};  // a flush was requested already
       }
     }
   }
-  Status sent = is_queued ? Status() : send_directly(std::move(entry));
+  Status sent = is_queued ? Status() : send_directly({moved_from(outputs), source});
   waker_();
   return sent;
+}
+
+void OutputQueue::enqueue(std::span<OutputRecord> outputs,
+                          const std::shared_ptr<SessionPartition>& source) {
+  if (queued_.empty() || queued_.back().source != source ||
+      queued_.back().outputs.size() + outputs.size() > kEntryOutputsMax) {
+    queued_.push_back({moved_from(outputs), source});
+    return;
+  }
+  queued_.back().outputs.reserve(kEntryOutputsMax);
+  std::ranges::move(outputs, std::back_inserter(queued_.back().outputs));
 }
 
 Status OutputQueue::send_directly(Entry entry) {
@@ -114,13 +134,12 @@ Result<bool> OutputQueue::send_queued() {
     entries.swap(queued_);
     queued_bytes_ = 0;
   }
-  std::size_t sent = 0;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     Entry& entry = entries[i];
     if (entry.source->is_retired) {
       continue;
     }
-    if (sent++ % kEntriesPerLeaseCheck == 0 && !lease_.is_held()) {
+    if (!lease_.is_held()) {
       put_back(std::span(entries).subspan(i));
       return false;
     }
@@ -166,20 +185,35 @@ void OutputQueue::put_back(std::span<Entry> entries) {
                  std::make_move_iterator(entries.end()));
 }
 
-Status OutputQueue::send(const std::vector<OutputRecord>& outputs) {
-  if (has_old_topics_ && has_old_topics_.exchange(false)) {
-    for (auto& [topic, opened] : handles_) {
-      // A deleted or recreated topic is reported by the old handle.
-      const Result<KeyedTopic> now = KeyedTopic::open(*sink_, topics_.name(topic));
-      if (now.ok() && now->info().id == opened.info().id &&
-          now->info().partitions > opened.info().partitions) {
-        opened = *now;
-      }
+void OutputQueue::reopen_grown_topics() {
+  for (auto& [topic, opened] : handles_) {
+    // A deleted or recreated topic is reported by the old handle.
+    const Result<KeyedTopic> now = KeyedTopic::open(*sink_, topics_.name(topic));
+    if (now.ok() && now->info().id == opened.info().id &&
+        now->info().partitions > opened.info().partitions) {
+      opened = *now;
     }
   }
-  for (const OutputRecord& output : outputs) {
+}
+
+// Consecutive outputs for one partition are sent together.
+Status OutputQueue::send(const std::vector<OutputRecord>& outputs) {
+  if (has_old_topics_ && has_old_topics_.exchange(false)) {
+    reopen_grown_topics();
+  }
+  for (auto next = outputs.begin(); next != outputs.end();) {
+    const OutputRecord& first = *next;
+    const KeyedTopic& topic = handles_.at(first.topic);
     needs_flush_ = true;
-    WEIR_TRY(send_output(*sink_, handles_.at(output.topic), output));
+    WEIR_TRY_ASSIGN(const KeyLayout layout, layout_for(first, topic));
+    const PartitionId partition = partition_of(first, layout);
+    batch_.assign(1, first.ref());
+    while (++next != outputs.end() && next->topic == first.topic &&
+           next->session_hash.has_value() == first.session_hash.has_value() &&
+           partition_of(*next, layout) == partition) {
+      batch_.push_back(next->ref());
+    }
+    WEIR_TRY(sink_->send(topic.info().handle, partition, batch_));
   }
   return {};
 }

@@ -46,9 +46,9 @@ class OutputQueue {
   void refresh_topics() { has_old_topics_ = true; }
   // `waker` requests a flush(). Requires: no concurrent push().
   void set_waker(std::function<void()> waker) { waker_ = std::move(waker); }
-  // Takes the outputs of one attempt, or none if a topic rejects one of them.
+  // Moves from the outputs of one attempt, or takes none if a topic rejects one of them.
   // Errors also: kFenced if they can be neither queued nor sent without the lease.
-  Status push(std::vector<OutputRecord> outputs, std::shared_ptr<const SessionPartition> source);
+  Status push(std::span<OutputRecord> outputs, const std::shared_ptr<SessionPartition>& source);
   // Makes everything that was pushed durable, unless is_withholding() is true afterwards. An error
   // is permanent, because outputs may be lost.
   Status flush();
@@ -57,15 +57,18 @@ class OutputQueue {
 
  private:
   struct Entry {
-    std::vector<OutputRecord> outputs;  // of one attempt
+    std::vector<OutputRecord> outputs;  // of one attempt, or of a few consecutive ones
     std::shared_ptr<const SessionPartition> source;
   };
 
+  void enqueue(std::span<OutputRecord> outputs, const std::shared_ptr<SessionPartition>& source)
+      WEIR_REQUIRES(mutex_);
   Status send_directly(Entry entry);
   // False: some stay queued, because the lease is not held or the sink has timed out.
   Result<bool> send_queued() WEIR_REQUIRES(sink_mutex_);
   void put_back(std::span<Entry> entries);
   Status send(const std::vector<OutputRecord>& outputs) WEIR_REQUIRES(sink_mutex_);
+  void reopen_grown_topics() WEIR_REQUIRES(sink_mutex_);
   void keep_until_flush(Entry entry) WEIR_REQUIRES(sink_mutex_);
   // Queues the unacknowledged entries again, if `error` allows it.
   bool requeue_after(const Error& error) WEIR_REQUIRES(sink_mutex_);
@@ -81,6 +84,7 @@ class OutputQueue {
   Mutex sink_mutex_;  // taken before mutex_
   const std::unique_ptr<RecordSink> sink_ WEIR_PT_GUARDED_BY(sink_mutex_);
   std::map<SinkTopic, KeyedTopic> handles_ WEIR_GUARDED_BY(sink_mutex_);
+  std::vector<RecordRef> batch_ WEIR_GUARDED_BY(sink_mutex_);  // reused by send()
   std::vector<Entry> unflushed_ WEIR_GUARDED_BY(sink_mutex_);  // only with kResend
   std::optional<MonotonicTime> failing_since_ WEIR_GUARDED_BY(sink_mutex_);
   // A sink repeats a failure in every send() until a flush() has reported it.

@@ -291,6 +291,7 @@ SessionEffects::Scope SessionEffects::begin_attempt(const Attempt& attempt) {
   }
   WEIR_ASSERT(cached != nullptr);  // on_assigned() comes before the first attempt
   Scope scope(shared_, contexts_, cached, attempt, runs_);
+  scope.outputs_.swap(spare_outputs_);
   if (!attempt.waiting.empty() && is_new_input(*attempt.record)) {
     const auto end = std::ranges::find_if(attempt.waiting, [&](const RecordView* record) {
       return !is_new_input(*record) || cached->awaits_turn(*record, attempt.session);
@@ -315,9 +316,12 @@ Status SessionEffects::check_writes(const Scope& scope) const {
 }
 
 // Transactional outputs are only validated and stay in the scope.
-Status SessionEffects::route_outputs(Scope& scope) const {
+Status SessionEffects::route_outputs(Scope& scope) {
   if (shared_.output_queue != nullptr && !scope.outputs_.empty()) {
-    return shared_.output_queue->push(std::exchange(scope.outputs_, {}), scope.partition_);
+    Status pushed = shared_.output_queue->push(scope.outputs_, scope.partition_);
+    spare_outputs_ = std::exchange(scope.outputs_, {});
+    spare_outputs_.clear();
+    return pushed;
   }
   for (const OutputRecord& output : scope.outputs_) {
     WEIR_TRY(shared_.topics.check(output.topic, output.ref()));
@@ -328,6 +332,7 @@ Status SessionEffects::route_outputs(Scope& scope) const {
 bool SessionEffects::add_pending(Scope& scope) {
   SessionPartition& partition = *scope.partition_;
   const Attempt& attempt = scope.attempt_;
+  scope.outputs_.shrink_to_fit();  // it may be the unused spare one
   RecordEffects effects{.lane_hash = lane_hash(attempt.session),
                         .outputs = std::move(scope.outputs_),
                         .state = std::move(scope.writes_),

@@ -134,18 +134,22 @@ class SessionEffects {
   // And its Outcome::calls.
   std::uint16_t calls() const { return calls_; }
   // Call before the worker becomes idle, so that it keeps no revoked store in memory.
-  void release_partitions() { cached_.clear(); }
+  void release_partitions() {
+    cached_.clear();
+    spare_outputs_.shrink_to_fit();
+  }
 
  private:
   void note_end(const Scope& scope);
   Status check_writes(const Scope& scope) const;
-  Status route_outputs(Scope& scope) const;
+  Status route_outputs(Scope& scope);
   // False: the record was skipped.
   bool add_pending(Scope& scope);
 
   SessionShared& shared_;
   SerdeContexts contexts_{&shared_.serdes};
   std::vector<std::shared_ptr<SessionPartition>> cached_;  // by number
+  std::vector<OutputRecord> spare_outputs_;  // empty; its memory serves the next attempt
   std::optional<Attempt> overflow_;
   std::optional<Outcome> refusal_;
   std::shared_ptr<const ReplayStep> step_;
