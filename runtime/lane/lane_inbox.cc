@@ -5,9 +5,14 @@
 
 namespace weir::internal {
 
-void LaneInbox::add(ShardMessage message, MonotonicTime now) {
+void LaneInbox::add(ShardMessage message, MonotonicTime now, bool do_workers_keep_up) {
+  const auto may_overtake = [&](const ShardCommand& command) {
+    return do_workers_keep_up && command.kind == ShardCommand::Kind::kSpillFloods;
+  };
   if (!message.commands.empty()) {
-    deliver(SIZE_MAX, now);
+    if (!std::ranges::all_of(message.commands, may_overtake)) {
+      deliver(SIZE_MAX, now);
+    }
     shard_.apply(message.commands, now);
   }
   if (!message.records.empty()) {

@@ -15,8 +15,9 @@ class LaneInbox {
  public:
   explicit LaneInbox(LaneShard& shard) : shard_(shard) {}
 
-  // Commands take effect immediately, after all records that were sent before them.
-  void add(ShardMessage message, MonotonicTime now);
+  // Commands take effect immediately, after all records that were sent before them. While the
+  // workers keep up, kSpillFloods does not wait for those: it concerns only stashed records.
+  void add(ShardMessage message, MonotonicTime now, bool do_workers_keep_up);
   void deliver(std::size_t records_max, MonotonicTime now);
   bool empty() const { return batches_.empty(); }
   MonotonicTime last_delivery() const { return last_delivery_; }

@@ -19,6 +19,8 @@ constexpr std::uint32_t kSummonedMax = 4;
 constexpr Duration kMonitorTick = std::chrono::milliseconds(1);
 // Handlers that take longer on average are assumed to block.
 constexpr Duration kBlockingAttempt = std::chrono::microseconds(50);
+// The writer waits so long for further outputs while records wait to enter their lanes.
+constexpr Duration kWriterDelayMax = std::chrono::milliseconds(10);
 constexpr Duration kSleepMax = std::chrono::hours(1);
 
 LaneOptions shard_options(const PoolOptions& options) {
@@ -68,8 +70,11 @@ void LaneScheduler::send(std::vector<ShardMessage> messages) {
   {
     const MutexLock lock(mutex_);
     read_clock();
+    const bool do_workers_keep_up = options_.has_threads &&
+                                    shard_.records() < 2 * kBacklogRecords &&
+                                    now_ - inbox_.last_delivery() < kDeliveryDelayMax;
     for (ShardMessage& message : messages) {
-      inbox_.add(std::move(message), now_);
+      inbox_.add(std::move(message), now_, do_workers_keep_up);
     }
     distribute();
     if (writer_->role == WorkerRole::kSole) {
@@ -165,7 +170,17 @@ void LaneScheduler::wake(WorkerState& worker) {
     return;
   }
   const MutexLock lock(mutex_);
+  if (worker.role == WorkerRole::kWriter && threads_ > sleeping_ && stage_ == Stage::kRunning) {
+    writer_wanted_at_ = writer_wanted_at_.value_or(system_clock().monotonic());
+    start_ticking();
+    return;
+  }
   wake_thread(worker);
+}
+
+bool LaneScheduler::is_writer_due() const {
+  return writer_wanted_at_.has_value() &&
+         (inbox_.empty() || system_clock().monotonic() - *writer_wanted_at_ >= kWriterDelayMax);
 }
 
 void LaneScheduler::wake_all() {
@@ -387,7 +402,8 @@ bool LaneScheduler::wait(WorkerState& worker, std::optional<MonotonicTime> due) 
 
 void LaneScheduler::distribute() {
   route_cancels();
-  if (!shard_.letters().empty()) {
+  if (!shard_.letters().empty() || is_writer_due()) {
+    writer_wanted_at_.reset();
     wake_thread(*writer_);
   }
   shard_.report_suspects();
@@ -528,7 +544,7 @@ LaneScheduler::Load LaneScheduler::tick() {
   }
   distribute();
   tick_start_.reset();
-  if (attempts > 0 || needs_records) {
+  if (attempts > 0 || needs_records || writer_wanted_at_.has_value()) {
     start_ticking();
   }
   return {.threads = threads_, .starved = is_blocked ? startable(options_.workers_max) : 0};

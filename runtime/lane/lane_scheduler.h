@@ -84,6 +84,8 @@ class LaneScheduler {
   void proceed();
   Duration usual_duration() const;
   void fail(Error error);
+  // While handlers run, the writer is woken at the end of a round or at the next tick, so that it
+  // takes many outputs at once.
   void wake(WorkerState& worker);
   void wake_all();
   // Call while the lease is held: wakes the workers if one of them has found it expired.
@@ -133,6 +135,7 @@ class LaneScheduler {
   bool has_capacity(const WorkerState& worker) const;
   bool may_take(const WorkerState& worker) const WEIR_REQUIRES(mutex_);
   bool is_stopped(const WorkerState& worker) const WEIR_REQUIRES(mutex_);
+  bool is_writer_due() const WEIR_REQUIRES(mutex_);
   bool start_attempt(WorkerState& worker, Attempt& attempt) WEIR_REQUIRES(mutex_);
   void end_attempt(RunId run, Outcome outcome) WEIR_REQUIRES(mutex_);
   // Passes the shard's outputs to the threads that act on them. LaneOutbox::announce() must follow.
@@ -161,7 +164,8 @@ class LaneScheduler {
 
   std::vector<std::unique_ptr<WorkerState>> workers_ WEIR_GUARDED_BY(mutex_);
   WorkerState* writer_ WEIR_GUARDED_BY(mutex_) = nullptr;
-  WorkerState* exclusive_ WEIR_GUARDED_BY(mutex_) = nullptr;  // takes all attempts
+  WorkerState* exclusive_ WEIR_GUARDED_BY(mutex_) = nullptr;               // takes all attempts
+  std::optional<MonotonicTime> writer_wanted_at_ WEIR_GUARDED_BY(mutex_);  // in real time
   // A stack, so that surplus threads stay idle long enough to exit.
   std::vector<WorkerState*> idle_ WEIR_GUARDED_BY(mutex_);
   std::deque<std::uint32_t> threadless_ WEIR_GUARDED_BY(mutex_);

@@ -1,4 +1,5 @@
 #include "runtime/lane/chunked_pool.h"
+#include "runtime/lane/lane_inbox.h"
 #include "runtime/lane/lane_messages.h"
 #include "runtime/lane/lane_table.h"
 
@@ -41,6 +42,22 @@ TEST(ChunkedPool, GivesEveryElementOnceAndFreesEmptyChunks) {
   for (int i = 0; i < 100; ++i) {
     EXPECT_TRUE(held.insert(pool.acquire()).second);
   }
+}
+
+TEST(LaneInbox, OnlyASearchForFloodsOvertakesRecordsAndOnlyWhileTheWorkersKeepUp) {
+  const auto delivered_before = [](ShardCommand::Kind kind, bool do_workers_keep_up) {
+    const RecordView record;
+    LaneShard shard({}, 1);
+    LaneInbox inbox(shard);
+    inbox.add({.commands = {{.kind = ShardCommand::Kind::kOpen}}, .records = {{.record = &record}}},
+              {}, do_workers_keep_up);
+    inbox.add({.commands = {{.kind = kind, .seq = 1}}, .records = {}}, {}, do_workers_keep_up);
+    return shard.records();
+  };
+  EXPECT_EQ(delivered_before(ShardCommand::Kind::kSpillFloods, true), 0U);
+  EXPECT_EQ(delivered_before(ShardCommand::Kind::kSpillFloods, false), 1U);
+  EXPECT_EQ(delivered_before(ShardCommand::Kind::kSpillLargeFloods, true), 1U);
+  EXPECT_EQ(delivered_before(ShardCommand::Kind::kDrainQueued, true), 1U);
 }
 
 // What is left in one is told again with the next report.

@@ -144,6 +144,51 @@ TEST(LanePool, OthersTakeOverWhenAFastWorkerBlocks) {
   world.finish_in_order();
 }
 
+// Takes what the handlers have queued whenever it runs.
+class QueueWriter final : public testing::TestWorker {
+ public:
+  struct Queue {
+    std::function<void()> wake;
+    std::atomic<std::int64_t> queued{0};
+    std::atomic<std::int64_t> written{0};
+  };
+
+  QueueWriter(testing::TestHandlers& handlers, Queue& queue)
+      : TestWorker(handlers, 0), queue_(queue) {}
+  void set_waker(std::function<void()> waker) override { queue_.wake = std::move(waker); }
+  void run(LaneRuns& /*runs*/) override { queue_.written = queue_.queued.load(); }
+
+ private:
+  Queue& queue_;
+};
+
+// The clock is frozen, so no commit wakes the writer. A worker counts as fast after 256 attempts.
+TEST(LanePool, TheWriterRunsWhileTheWorkerThatWokeItIsBlocked) {
+  for (const std::int64_t before_block : {1, 2'000}) {
+    QueueWriter::Queue queue;
+    PoolWorld world(pool_of(1));
+    world.change_parts = [&, change = world.change_parts](SessionEngine::Parts& parts) {
+      change(parts);
+      parts.make_writer = [&] { return std::make_unique<QueueWriter>(world.handlers, queue); };
+    };
+    world.is_time_frozen = true;
+    world.restart();
+    world.handlers.outcome = [&](const Attempt& /*attempt*/) {
+      if (queue.queued == before_block) {
+        world.gate.pass();
+      }
+      ++queue.queued;
+      queue.wake();
+      return Outcome::ok();
+    };
+    world.produce(3'000, 1);
+    world.await([&] { return queue.written == before_block; });
+    world.gate.open();
+    world.await([&] { return queue.written == 3'000; });
+    world.finish_in_order();
+  }
+}
+
 TEST(LanePool, TheBacklogOfABlockedSessionDoesNotDelayOthers) {
   PoolWorld world(pool_of(2));
   world.block_if(is_first_record);
