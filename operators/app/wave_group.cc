@@ -9,6 +9,8 @@ namespace {
 
 // So many decoded records stay in the CPU's cache.
 constexpr std::size_t kWaveRecordsMax = 4096;
+// A longer turn of one task saves no more than its records cost in that cache.
+constexpr std::size_t kInputRecordsMax = 1024;
 // On a shared log, reading end offsets takes at most a fifth of the time in which records keep coming.
 constexpr int kRoundPauseFactor = 4;
 constexpr Duration kRoundPauseMax = std::chrono::milliseconds(100);
@@ -128,7 +130,8 @@ void WaveGroup::look_at(const Input& input, Outlook& outlook) const {
   Task& task = *input.task;
   const TaskOrder& order = *task.order();
   const PartitionGroup& fifos = task.fifos();
-  const std::size_t count = std::max<std::size_t>(1, wave_records_ / inputs_.size());
+  const std::size_t count =
+      std::clamp<std::size_t>(wave_records_ / inputs_.size(), 1, kInputRecordsMax);
   task.look_ahead(input.fifo, count);
   const bool is_passed = fifos.passed(input.fifo) != 0;
   const auto key_within = [&](Offset end) {
