@@ -72,7 +72,8 @@ set(weir_unused_by_demo
   "^state/serde/(field_codec|json_(kept_numbers|labels|layout|reader|scan|writer)|(list|protobuf)_serde|packed_)"
   "^operators/(calendar|changes|join|window|session)/" "^operators/task/lane_clock"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
-  "^operators/app/(handovers|packed_inputs|renamed_topics|replay_plan|service_plan)" "^operators/plan/user_topics")
+  "^operators/app/(renamed_topics|replay_plan)" "^operators/plan/user_topics"
+  "^operators/optimize/(direct_calls|explain|input_passes|packed_rows)")
 set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)" "/grace_buffer"
   "/window_(plan|shape)" "/row_states" "/(calendar|time_zone|yearly_rule|zone_names)"

@@ -18,7 +18,7 @@ set(weir_warm_folders
 set(weir_cold_folders
   apps/console_demo apps/lib/console apps/lib/registry apps/lib/report
   log/backup log/format/metadata log/inspect/dump log/server/admin log/server/shared
-  operators/plan state/registry)
+  operators/optimize operators/plan state/registry)
 
 foreach(folder IN LISTS weir_warm_folders weir_cold_folders)
   if(PROJECT_IS_TOP_LEVEL AND NOT IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${folder})

@@ -148,9 +148,6 @@ class Run {
       WEIR_TRY(has_output() ? make_topic(options_.output, program_.output_config) : Status());
       WEIR_TRY(open_view(app_options.state_dir));
       WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
-      if (program_.optimize) {
-        WEIR_TRY_ASSIGN(topology, program_.optimize(topology, app_options, backend));
-      }
       auto attempt = std::make_unique<App>(
           std::move(topology), app_options, backend,
           Environment{system_clock(), posix_file_system(), *executor, program_.before_commit});

@@ -90,8 +90,6 @@ struct StreamProgram {
   AppOptions defaults = {};
   std::function<Status()> before_commit = {};  // see Environment
   ProgramJobs* jobs = nullptr;
-  // Null: `topology` runs as it is.
-  std::function<Result<Topology>(const Topology&, const AppOptions&, Backend&)> optimize = {};
 };
 
 // Returns `defaults` with the given settings. Errors: as AppOptions::parse().

@@ -11,6 +11,7 @@
 #include "operators/upgrade/input_repartition.h"
 
 #include <weir/operators/internal/failed_rows.h>
+#include <weir/operators/internal/optimize.h>
 #include <weir/runtime/assert.h>
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
@@ -64,8 +65,11 @@ AppOptions with_noted_error_policy(AppOptions options) {
 }  // namespace
 
 AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Environment environment)
-    : topology_(with_ordered_stages(
-          repartition_inputs(std::move(topology), options.accepted_changes), options)),
+    : topology_(
+          optimize(with_ordered_stages(
+                       repartition_inputs(std::move(topology), options.accepted_changes), options),
+                   options)
+              .topology),
       options_(with_noted_error_policy(with_bounded_waits(std::move(options)))),
       backend_(backend),
       environment_(std::move(environment)),

@@ -2,8 +2,8 @@
 
 #include "operators/app/input_families.h"
 #include "operators/app/lanes_setup.h"
-#include "operators/app/pre_aggregation_choice.h"
 #include "operators/commit/internal_topic_settings.h"
+#include "operators/optimize/partial_aggregates.h"
 #include "operators/plan/input_uses.h"
 #include "operators/plan/order_plan.h"
 #include "operators/plan/row_lifetime.h"
@@ -339,16 +339,7 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
 Result<TopicPlan> InternalTopicManager::divide_topics(const std::set<std::string>& split,
                                                       KnownTopics& known) const {
   WEIR_TRY(choose_families(plan_, migrator_.recorded(), migrator_.registry(), split, log_, known));
-  WEIR_TRY_ASSIGN(TopicPlan topics,
-                  plan_topics(plan_, options_.application_id, known, options_.internal_durability));
-  if (plan_.needs_single_tasks && topics.tasks.front() > 1) {
-    return Error(
-        Errc::kInvalidConfig,
-        fmt::format("input topic {} was recreated with several partitions, so application {} "
-                    "needs a repartition topic; start it again to add that topic",
-                    plan_.sub_topologies.front().source_topics.front(), options_.application_id));
-  }
-  return topics;
+  return plan_topics(plan_, options_.application_id, known, options_.internal_durability);
 }
 
 Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(RepartitionOrder order) {

@@ -46,8 +46,7 @@ PlacementGuard* guard_of_store(const AppCore& core, const SubTopology& part,
 
 // The stores of processors, and those behind assume_partitioned().
 std::set<std::string> stores_with_chosen_keys(const Plan& plan) {
-  std::set<std::string> stores =
-      plan.needs_single_tasks ? std::set<std::string>() : stores_behind_claims(plan);
+  std::set<std::string> stores = stores_behind_claims(plan);
   for (const PlanNode& node : plan.nodes) {
     if (node.op == Operator::kProcessor) {
       stores.insert(node.stores.begin(), node.stores.end());

@@ -2,7 +2,7 @@
 
 #include "operators/app/drop_metrics.h"
 #include "operators/commit/guarantee.h"
-#include "operators/plan/record_path.h"
+#include "operators/plan/graph.h"
 #include "operators/task/refused_timestamp.h"
 
 #include <weir/runtime/logger.h>
@@ -26,15 +26,11 @@ constexpr Duration kTaskStartInterval = std::chrono::seconds(1);
 // Version 0.2 cannot read omitted values. Its threads announce no ordering, so an application that
 // orders nothing omits values only while this instance is the only one.
 bool may_omit_values(AppCore& core, std::size_t sub_topology) {
-  const Plan& plan = core.plan();
-  const std::vector<std::string>& sinks = plan.sub_topologies[sub_topology].sink_topics;
-  const auto counts_sink = [&](const PlanNode& node) {
-    return node.kind == NodeKind::kSource && is_only_counted(plan, node) &&
-           std::ranges::count(sinks, node.topics.front()) > 0;
-  };
-  if (!core.options().repartition_omits_values ||
-      !core.options().passes.has(Pass::kOmittedValues) ||
-      std::ranges::none_of(plan.nodes, counts_sink)) {
+  if (!any_node(core.plan(), core.plan().sub_topologies[sub_topology].nodes,
+                [](const PlanNode& node) {
+                  return node.kind == NodeKind::kSink &&
+                         node.choices.values == RepartitionValues::kOmitted;
+                })) {
     return false;
   }
   if (core.peers().is_ordering() || !core.peers().has_groups()) {

@@ -114,7 +114,8 @@ Status WaveDriver::open_exchanges(RecordSink& sink) {
     }
     topic.exchange = std::make_unique<Exchange>(
         sink, opened.handle, std::move(readers),
-        Exchange::Options{topic.plan->is_ordered, wave_bytes(core_), exchange_bytes_max(core_)});
+        Exchange::Options{topic.plan->is_ordered, wave_bytes(core_), exchange_bytes_max(core_),
+                          topic.plan->combines_counts});
     set_exchange(topic, topic.exchange.get());
   }
   make_groups();
@@ -286,6 +287,9 @@ Status WaveDriver::begin_wave(std::span<Task* const> tasks, RecordSink& sink) {
   if (needs_topics()) {
     return {};
   }
+  for (const Topic& topic : topics_) {
+    topic.exchange->begin_counting();
+  }
   if (std::ranges::none_of(topics_, [](const Topic& topic) {
         return !topic.plan->is_ordered && topic.exchange->is_delivering();
       })) {
@@ -331,6 +335,14 @@ Result<bool> WaveDriver::pass_on(Flush flush) {
   });
 }
 
+void WaveDriver::end_counting() {
+  for (const Topic& topic : topics_) {
+    if (topic.exchange != nullptr) {
+      topic.exchange->end_counting();
+    }
+  }
+}
+
 Status WaveDriver::spill() {
   if (switch_.route() != Route::kMemory) {
     return {};
@@ -345,6 +357,7 @@ Status WaveDriver::spill() {
 }
 
 Status WaveDriver::stop() {
+  end_counting();  // first, because a count can write to another exchange
   for (const Topic& topic : topics_) {
     WEIR_TRY(topic.exchange == nullptr ? Status() : topic.exchange->spill());
   }

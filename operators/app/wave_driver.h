@@ -20,7 +20,8 @@ namespace weir::internal {
 //
 //   1. fetches, and calls begin_wave(),
 //   2. gives its tasks a turn and calls pass_on(), while that returns true,
-//   3. before a commit, does the same with Flush::kAll, flushes its tasks and calls spill().
+//   3. before a commit, calls end_counting(), does the same with Flush::kAll, flushes its tasks
+//      and calls spill().
 //
 // Threading: confined to the thread.
 class WaveDriver {
@@ -35,6 +36,8 @@ class WaveDriver {
   Status begin_wave(std::span<Task* const> tasks, RecordSink& sink);
   // Returns whether a writer or reader is ready for a turn. Errors: what stopped a task.
   Result<bool> pass_on(Flush flush);
+  // Gives the readers the counts that were added up for them.
+  void end_counting();
   // Sends the unprocessed records to the topics, if there are any. Errors: the sink's.
   Status spill();
   // Returns to the topics, with all unprocessed records. Call it before the tasks change.

@@ -445,6 +445,9 @@ Status Worker::process(Duration timeout) {
 // A task that wants a commit may have a full store, and then must not get further records.
 Status Worker::finish_wave(WaveDriver::Flush flush) {
   const MonotonicTime deadline = core_.now() + kWaveTimeMax;
+  if (flush == WaveDriver::Flush::kAll) {
+    waves_.end_counting();
+  }
   for (int idle_turns = 0; !tasks_.wants_commit() && idle_turns < kWaveIdleTurnsMax;) {
     WEIR_TRY_ASSIGN(const bool is_ready, waves_.pass_on(flush));
     if (!is_ready || core_.now() >= deadline) {

@@ -105,6 +105,8 @@ struct PlanNode {
   // How its results could cross a repartition topic; null if nothing has offered that.
   std::shared_ptr<const RepartitionFactories> crossing = {};
 
+  NodeChoices choices = {};  // see optimize()
+
   // Sources and sinks.
   std::vector<std::string> topics;  // a source has one or more; a sink one, none if records choose
   bool is_internal = false;         // an end of a repartition topic
@@ -162,7 +164,6 @@ struct PlanGlobalTable {
 // What the DSL built. Immutable once a Topology holds it.
 struct Plan {
   Status status;
-  bool needs_single_tasks = false;  // see with_handovers()
   std::vector<PlanNode> nodes;
   std::vector<PlanStore> stores;
   std::vector<RepartitionTopic> repartition_topics;

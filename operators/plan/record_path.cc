@@ -2,8 +2,6 @@
 
 #include "operators/plan/graph.h"
 
-#include <weir/operators/internal/handover_node.h>
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,15 +9,12 @@
 #include <string_view>
 
 namespace weir::internal {
-namespace {
 
 bool has_only_counts_behind(const Plan& plan, const PlanNode& node) {
   return !node.children.empty() && std::ranges::all_of(node.children, [&](NodeId child) {
     return plan.nodes[child].factory->only_counts();
   });
 }
-
-}  // namespace
 
 bool feeds_final_suppress(const Plan& plan, NodeId id) {
   return any_node(plan, downstream(plan, id, kWithinTask),
@@ -48,39 +43,6 @@ bool feeds_plain_count(const Plan& plan, const PlanNode& node) {
   }
   const std::vector<std::string>& stores = plan.nodes[node.children.front()].stores;
   return stores.size() == 1 && !plan.store(stores.front()).schema.is_timed();
-}
-
-// The handover's only child stands for the source of the topic.
-HandoverReaders handover_readers(const NodeSlot& slot) {
-  const Plan& plan = *slot.plan;
-  const PlanNode& source = plan.nodes[plan.nodes[slot.id].children.front()];
-  if (!has_only_counts_behind(plan, source)) {
-    return HandoverReaders::kAny;
-  }
-  return feeds_plain_count(plan, source) ? HandoverReaders::kPlainCount : HandoverReaders::kCounts;
-}
-
-RepartitionValues repartition_values(const NodeSlot& slot) {
-  const Plan& plan = *slot.plan;
-  const PlanNode& sink = plan.nodes[slot.id];
-  if (!sink.is_internal) {
-    return RepartitionValues::kEncoded;
-  }
-  RepartitionValues values = RepartitionValues::kOmitted;
-  for (const PlanNode& source : plan.nodes) {
-    if (source.kind != NodeKind::kSource || source.topics != sink.topics) {
-      continue;
-    }
-    if (std::ranges::any_of(source.children, [&](NodeId child) {
-          return plan.nodes[child].op == Operator::kTable;
-        })) {
-      return RepartitionValues::kEncoded;
-    }
-    if (!is_only_counted(plan, source)) {
-      values = RepartitionValues::kAsRead;
-    }
-  }
-  return values;
 }
 
 bool meets_other_input(const Plan& plan, NodeId node) {

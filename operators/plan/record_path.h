@@ -9,6 +9,9 @@
 
 namespace weir::internal {
 
+// Whether the node has children, and they use of a value only whether it is null.
+bool has_only_counts_behind(const Plan& plan, const PlanNode& node);
+
 // Whether the source reads a repartition topic for operators that only count.
 bool is_only_counted(const Plan& plan, const PlanNode& source);
 

@@ -24,6 +24,7 @@ std::string find_ends(const Plan& plan, WavePlan::Topic& topic) {
   topic.reader = sub_topology_of(plan, sources.front());
   for (const NodeId sink : topic_ends(plan, topic.name, NodeKind::kSink)) {
     topic.writers.push_back(sub_topology_of(plan, sink));
+    topic.combines_counts = plan.nodes[sink].choices.combines_counts;
   }
   const auto is_lanes = [&](std::size_t part) {
     return plan.sub_topologies[part].lanes.has_value();

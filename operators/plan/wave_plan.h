@@ -18,6 +18,7 @@ struct WavePlan {
     std::vector<std::size_t> writers;  // sub-topologies
     std::size_t reader = 0;
     bool is_ordered = false;
+    bool combines_counts = false;
   };
   struct Part {
     // The nodes whose buffered results lead to an ordered one of `topics`, and to any; sorted.

@@ -1,11 +1,24 @@
 #include "operators/task/decoded_rows.h"
 
 #include <weir/operators/internal/aggregate.h>
+#include <weir/operators/internal/partial_counts.h>
 #include <weir/runtime/endian.h>
+
+#include <algorithm>
 
 namespace weir::internal {
 
-StoreOperator::Applied CountCore::apply(Entry* entry, NullableBytes stored, const Input& /*input*/,
+// A key that its serde cannot read would be skipped as one record.
+std::size_t CountCore::partial_counts_max() const {
+  const bool may_skip_key =
+      checks_keys() && site_.task.response(ErrorStage::kDeserialization) != ErrorResponse::kFail;
+  // They all enter the store before the next commit.
+  constexpr std::size_t kRowBytes = 256;
+  const std::size_t rows_max = std::max<std::size_t>(1024, store_.memory_limit() / kRowBytes);
+  return may_skip_key ? 0 : std::min(cache_.results_max(), rows_max);
+}
+
+StoreOperator::Applied CountCore::apply(Entry* entry, NullableBytes stored, const Input& input,
                                         const Flow& flow) {
   std::int64_t count = 0;
   if (stored.size() == sizeof(count)) [[likely]] {
@@ -18,7 +31,8 @@ StoreOperator::Applied CountCore::apply(Entry* entry, NullableBytes stored, cons
   }
   const Timestamp timestamp = later(*entry, stored, flow);
   char bytes[sizeof(count)];
-  store_be(bytes, count + 1);
+  store_be(bytes,
+           count + (flow.has_partial_counts ? PartialCounts::count_of(input.value.view()) : 1));
   if (!put(entry, ByteView(bytes, sizeof(bytes)), timestamp)) [[unlikely]] {
     return {};
   }
@@ -35,7 +49,7 @@ void CombineCore::connect(const NodeSlot& slot, Wiring& wiring, AggregateMaker& 
   states_ = make_row_states(slot, wiring);
   if ((!maker.traits.is_cheap || states_ != nullptr) &&
       store_.options().schema.kind != state::StoreKind::kVersioned &&
-      may_hold_objects(slot, site_.task, maker.traits)) {
+      may_hold_objects(slot, maker.traits)) {
     decoded_ =
         std::make_unique<DecodedRows>(site_, maker, store_, states_.get(), store_bounds_of(wiring));
   }

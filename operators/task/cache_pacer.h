@@ -21,6 +21,7 @@ class CachePacer {
 
   void add_waiting(std::size_t results) { waiting_ += results; }
   void remove_waiting(std::size_t results) { waiting_ -= results; }
+  std::size_t waiting_max() const { return waiting_max_; }
   // The cache that has added the last result must then flush.
   bool is_full() const { return waiting_ >= waiting_max_; }
 

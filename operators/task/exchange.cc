@@ -1,5 +1,8 @@
 #include "operators/task/exchange.h"
 
+#include <weir/runtime/assert.h>
+#include <weir/runtime/murmur2.h>
+
 #include <algorithm>
 #include <bit>
 #include <numeric>
@@ -41,7 +44,48 @@ Exchange::Exchange(RecordSink& sink, SinkTopic topic, std::vector<std::unique_pt
       topic_(topic),
       readers_(std::move(readers)),
       options_(options),
-      deliveries_(readers_.size()) {}
+      deliveries_(readers_.size()) {
+  if (options.combines_counts) {
+    counts_ = std::make_unique<PartialCounts>(static_cast<PartialCounts::Target&>(*this));
+  }
+}
+
+std::size_t Exchange::keys_max() const {
+  std::size_t keys = SIZE_MAX;
+  for (const auto& reader : readers_) {
+    keys = std::min(keys, reader->partial_counts_max());
+  }
+  return keys;
+}
+
+void Exchange::begin_counting() {
+  has_full_reader_ = false;
+  is_counting_ =
+      is_counting_ || (counts_ != nullptr && !has_refused_ && empty() && keys_max() != 0);
+}
+
+void Exchange::end_counting() {
+  if (std::exchange(is_counting_, false)) {
+    counts_->flush();
+  }
+  has_full_reader_ = false;
+}
+
+void Exchange::add_counts(std::span<const RecordView> counts) {
+  const auto partitions = static_cast<std::int32_t>(readers_.size());
+  count_runs_.resize(readers_.size());
+  for (const RecordView& count : counts) {
+    count_runs_[static_cast<std::size_t>(partition_for_key(count.key.view(), partitions).value())]
+        .push_back(count);
+  }
+  for (std::size_t partition = 0; partition < count_runs_.size(); ++partition) {
+    if (!count_runs_[partition].empty() &&
+        !readers_[partition]->add_counts(count_runs_[partition])) {
+      has_full_reader_ = true;
+    }
+    count_runs_[partition].clear();
+  }
+}
 
 // A record that is accepted must also fit into the topic with the headers of its place.
 bool Exchange::accepts_unusual(std::uint32_t partition, RecordRef record) {
@@ -211,6 +255,7 @@ Status Exchange::send(std::size_t partition, const RecordView& record, const Pla
 }
 
 Status Exchange::spill() {
+  WEIR_ASSERT(!is_counting_);
   for (std::size_t partition = 0; partition < readers_.size(); ++partition) {
     const Delivery& delivery = deliveries_[partition];
     const std::size_t processed = delivery.records.size() - readers_[partition]->pending();

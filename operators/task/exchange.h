@@ -2,6 +2,7 @@
 
 #include "operators/task/stamp.h"
 
+#include <weir/operators/internal/partial_counts.h>
 #include <weir/operators/internal/passed_objects.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/memory_budget.h>
@@ -21,7 +22,7 @@ namespace weir::internal {
 //
 // Threading: confined to the thread that runs all those tasks.
 // Bounds:    it refuses records beyond Options::bytes_max, and holds one delivery besides.
-class Exchange {
+class Exchange final : private PartialCounts::Target {
  public:
   // The records of one partition. They are valid until the reader has processed or returned them.
   struct Delivery {
@@ -43,11 +44,16 @@ class Exchange {
     virtual std::size_t pending() const = 0;
     // Forgets the pending records.
     virtual void take_back() = 0;
+    // For how many keys PartialCounts may wait; 0 if it takes none.
+    virtual std::size_t partial_counts_max() const = 0;
+    // Processes them at once. Returns false if it should get no more before the next wave.
+    virtual bool add_counts(std::span<const RecordView> counts) = 0;
   };
   struct Options {
     bool is_ordered = false;
     std::size_t full_bytes = 0;  // see is_full()
     std::size_t bytes_max = 0;
+    bool combines_counts = false;
   };
   // Of a record for an ordered topic.
   struct Order {
@@ -63,12 +69,27 @@ class Exchange {
   void set_now(Timestamp now) { now_ = now; }
   // False if the record needs the topic, whose answer to it may be an error. Call spill() then.
   bool accepts(std::uint32_t partition, const RecordRef& record) {
-    const bool is_usual =
-        record.timestamp >= 0 && record.timestamp <= now_ &&
-        record.key.size() + record.value.size() + record.headers.encoded().size() < kUsualBytesMax;
     has_refused_ = has_refused_ || filling_.size() > options_.bytes_max ||
-                   (!is_usual && !accepts_unusual(partition, record));
+                   (!is_usual(record) && !accepts_unusual(partition, record));
     return !has_refused_;
+  }
+  // Between these calls, records are added up by count() instead of kept. They cannot go to the topic
+  // any more, so end_counting() gives them to the readers at once. Call it before their commit.
+  void begin_counting();
+  void end_counting();
+  bool is_counting() const { return is_counting_; }
+  enum class Counted : std::uint8_t { kNo, kWaiting, kProcessed };
+  // A record that needs more than a count ends the counting, so that it follows the earlier ones.
+  // Its key is a part of `text`.
+  Counted count(const RecordRef& record, const std::string& text) {
+    if (!is_usual(record) || !record.headers.empty() || record.key.is_null() ||
+        record.value.is_null()) [[unlikely]] {
+      end_counting();
+      return Counted::kNo;
+    }
+    const auto begin = static_cast<std::size_t>(record.key.view().data() - text.data());
+    return counts_->add(text, begin, record.key.size(), record.timestamp) ? Counted::kProcessed
+                                                                          : Counted::kWaiting;
   }
   // `bytes` are the key, value and headers of `record`, one after the other.
   void add(std::uint32_t partition, const RecordRef& record, ByteView bytes, const Order& order,
@@ -76,7 +97,9 @@ class Exchange {
   // Once it has refused a record, it refuses all.
   bool has_refused() const { return has_refused_; }
   // Its writers should let the readers run. Those of an ordered topic go on to the end of the wave.
-  bool is_full() const { return !options_.is_ordered && filling_.size() > options_.full_bytes; }
+  bool is_full() const {
+    return has_full_reader_ || (!options_.is_ordered && filling_.size() > options_.full_bytes);
+  }
 
   // The records that are not delivered: their size, and their stamps (kStampMax and kUnstamped if
   // there are none).
@@ -90,7 +113,8 @@ class Exchange {
   // Gives the readers the records below `frontier` in the order of their stamps, or else all records
   // in the order of add(). Requires: !is_delivering().
   void deliver(Stamp frontier = kStampMax);
-  // Sends all unprocessed records to the topic. No reader may be processing one. Errors: the sink's.
+  // Sends all unprocessed records to the topic. Errors: the sink's.
+  // Requires: !is_counting(), and no reader is processing a record.
   Status spill();
 
  private:
@@ -129,6 +153,13 @@ class Exchange {
     ByteView bytes_of(const Item& item) const;
   };
 
+  bool is_usual(const RecordRef& record) const {
+    return record.timestamp >= 0 && record.timestamp <= now_ &&
+           record.key.size() + record.value.size() + record.headers.encoded().size() <
+               kUsualBytesMax;
+  }
+  std::size_t keys_max() const override;
+  void add_counts(std::span<const RecordView> counts) override;
   bool accepts_unusual(std::uint32_t partition, RecordRef record);
   HeadersView with_order_headers(HeadersView headers, Timestamp timestamp, const Place& place,
                                  ByteView origin);
@@ -143,11 +174,15 @@ class Exchange {
   const Options options_;
   Timestamp now_ = kNoTimestamp;
   bool has_refused_ = false;
+  bool is_counting_ = false;
+  bool has_full_reader_ = false;
+  std::unique_ptr<PartialCounts> counts_;  // null unless Options::combines_counts
   const ObjectCopier* copier_ = nullptr;
   Batch filling_;
   Batch delivered_;
-  std::vector<Delivery> deliveries_;  // by partition
-  std::vector<std::uint32_t> order_;  // of the items
+  std::vector<Delivery> deliveries_;     // by partition
+  std::vector<RecordViews> count_runs_;  // likewise
+  std::vector<std::uint32_t> order_;     // of the items
   std::vector<std::uint32_t> bucket_ends_;
   std::string headers_;
   MemoryCharge charge_{MemoryUse::kOrdering};

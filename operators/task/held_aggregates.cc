@@ -21,21 +21,6 @@ std::atomic<std::size_t>& held_bytes_of_process() {
 
 }  // namespace
 
-bool is_only_user_of_store(const NodeSlot& slot) {
-  const std::string& store = slot.stores.front();
-  return std::ranges::count_if(slot.plan->nodes, [&](const PlanNode& node) {
-           return std::ranges::count(node.stores, store) > 0 ||
-                  std::ranges::count(node.read_stores, store) > 0;
-         }) == 1;
-}
-
-// A function that throws has consumed the aggregate, and only its bytes can bring it back.
-bool may_hold_objects(const NodeSlot& slot, const TaskContext& task,
-                      const AggregateTraits& traits) {
-  return traits.is_lossless && task.response(ErrorStage::kProcessing) == ErrorResponse::kFail &&
-         is_only_user_of_store(slot);
-}
-
 void rethrow_for_held(TaskContext& task, std::string_view holder, std::string_view key_layout,
                       ByteView key) {
   task.acquit_record();

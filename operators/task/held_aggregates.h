@@ -12,10 +12,10 @@
 
 namespace weir::internal {
 
-// Whether no other node can see that the node's first store is behind.
-bool is_only_user_of_store(const NodeSlot& slot);
 // Whether holding the node's aggregates as objects changes no result.
-bool may_hold_objects(const NodeSlot& slot, const TaskContext& task, const AggregateTraits& traits);
+inline bool may_hold_objects(const NodeSlot& slot, const AggregateTraits& traits) {
+  return slot.choices.holds_objects && traits.is_lossless;
+}
 
 // For the exception that is being handled, thrown by the serde of an aggregate that several records
 // have changed. Throws it again with the key. `holder` names the store or the operator.

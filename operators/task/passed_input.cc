@@ -32,4 +32,11 @@ void PassedInput::take_back() {
                                          : task_.order()->take_back(index_);
 }
 
+bool PassedInput::add_counts(std::span<const RecordView> counts) {
+  const std::uint64_t records = task_.add_counts(index_, counts);
+  task_.passed(index_).records += static_cast<std::int64_t>(records);
+  processed_.add(records);
+  return task_.status().ok() && !task_.wants_commit() && !task_.context().awaits_readers();
+}
+
 }  // namespace weir::internal

@@ -21,6 +21,8 @@ class PassedInput final : public Exchange::Reader {
   void receive(const Exchange::Delivery& delivery) override;
   std::size_t pending() const override { return task_.pending_passed(index_); }
   void take_back() override;
+  std::size_t partial_counts_max() const override { return task_.partial_counts_max(index_); }
+  bool add_counts(std::span<const RecordView> counts) override;
 
  private:
   Task& task_;

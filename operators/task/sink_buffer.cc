@@ -54,6 +54,9 @@ HeadersView SinkBuffer::result_headers(const SinkMark& mark, const Flow& flow) {
 
 void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView headers,
                      const Flow& flow) {
+  if (exchange_ != nullptr && exchange_->is_counting() && count(mark, timestamp, headers)) {
+    return;
+  }
   const std::size_t value_end = bytes_.size();
   const bool alone = value_end - mark.begin >= kAloneBytes && task_.asks_which_record_is_refused();
   if (alone && !entries_.empty()) [[unlikely]] {
@@ -114,6 +117,33 @@ RecordRef SinkBuffer::record_of(const Entry& entry) const {
           HeadersView({value.data() + value.size(), entry.headers_size}, entry.header_count)};
 }
 
+// Returns false if the record needs more than a count. A count has no use for a fraction.
+bool SinkBuffer::count(const SinkMark& mark, Timestamp timestamp, HeadersView headers) {
+  const ByteView key(bytes_.data() + mark.begin, mark.key_end - mark.begin);
+  const ByteView value(bytes_.data() + mark.key_end, bytes_.size() - mark.key_end);
+  const Exchange::Counted counted =
+      exchange_->count({mark.key_is_null || mark.partition >= 0 ? NullableBytes() : key,
+                        mark.value_is_null ? NullableBytes() : value, timestamp, headers},
+                       bytes_);
+  if (counted == Exchange::Counted::kNo) [[unlikely]] {
+    return false;
+  }
+  bytes_.resize(mark.begin);
+  ++sent_;
+  if (counted == Exchange::Counted::kProcessed) [[unlikely]] {
+    task_.timer().read_at_next_step();  // the readers may have called slow functions
+    await_readers_if_full();
+  }
+  return true;
+}
+
+void SinkBuffer::await_readers_if_full() {
+  if (exchange_->is_full()) [[unlikely]] {
+    task_.set_awaits_readers(true);
+    task_.interrupt();
+  }
+}
+
 // Returns false if the record must go to the topic, which then has all earlier ones.
 bool SinkBuffer::pass(const SinkMark& mark, const Entry& entry) {
   const RecordRef record = record_of(entry);
@@ -133,10 +163,7 @@ bool SinkBuffer::pass(const SinkMark& mark, const Entry& entry) {
   exchange_->add(entry.partition, record, ByteView(bytes_).substr(entry.begin), order, mark.object);
   bytes_.resize(entry.begin);
   ++sent_;
-  if (exchange_->is_full()) [[unlikely]] {
-    task_.set_awaits_readers(true);
-    task_.interrupt();
-  }
+  await_readers_if_full();
   if (entry.key_is_null && sent_ % records_max_ == 0) {
     keyless_partition_ = (keyless_partition_ + 1) % static_cast<std::uint32_t>(info_.partitions);
   }

@@ -3,6 +3,7 @@
 #include <weir/operators/internal/store_cache.h>
 #include <weir/runtime/assert.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,13 @@ StoreCache::~StoreCache() {
   if (pacer_ != nullptr) {
     pacer_->remove_waiting(paced_results_);
   }
+}
+
+std::size_t StoreCache::results_max() const {
+  if (!is_caching()) {
+    return 0;
+  }
+  return pacer_ == nullptr ? SIZE_MAX : std::max<std::size_t>(1, pacer_->waiting_max());
 }
 
 void StoreCache::committed() {

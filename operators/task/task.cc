@@ -215,7 +215,8 @@ void Task::make_nodes() {
                         .child_names = node.child_names,
                         .stores = node.stores,
                         .sends_old_values = node.table.sends_old_values,
-                        .plan = &plan};
+                        .plan = &plan,
+                        .choices = node.choices};
     std::unique_ptr<NodeClock> clock = builder.make_clock(id);
     const auto chosen = parts_.factories.find(id);
     std::unique_ptr<Node> made =
@@ -492,6 +493,22 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   counters_.count_input(reader.source->id, done);
   take(run, done);
   return done;
+}
+
+std::uint64_t Task::add_counts(std::size_t index, std::span<const RecordView> counts) {
+  const Source& source = *readers_[index].source;
+  has_work_ = true;
+  start_timer();
+  Flow flow;
+  flow.record.topic = topic_in_program(&*parts_.plan, inputs_[index].topic);
+  flow.record.partition = inputs_[index].partition;
+  flow.record.stream_time = fifos_.stream_time();
+  std::uint64_t records = 0;
+  run_users_code([&] { records = source.emitter->forward_counts(counts, flow, context_); });
+  fifos_.raise_times(index, flow.record.stream_time);
+  counters_.count_input(source.id, records);
+  processed_.add(records);
+  return records;
 }
 
 Result<std::optional<PartitionGroup::Run>> Task::next_run(std::size_t records_max) {

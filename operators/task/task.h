@@ -139,6 +139,14 @@ class Task final : private ProcessorHost {
     const OrderedInput* const ordered = ordered_input(index);
     return ordered == nullptr ? fifos_.passed(index) : ordered->passed();
   }
+  // For how many keys PartialCounts may wait before an input; 0 if it takes none.
+  std::size_t partial_counts_max(std::size_t index) const {
+    return order_ == nullptr && !has_outage_ ? readers_[index].source->emitter->partial_counts_max()
+                                             : 0;
+  }
+  // Processes them at once, and returns the number of records that they stand for. An error is kept
+  // in status(). Requires: partial_counts_max() was not 0, and the input has no records.
+  std::uint64_t add_counts(std::size_t index, std::span<const RecordView> counts);
   // See SinkBuffer. `topic` is named as in the plan.
   void set_exchange(const std::string& topic, Exchange* exchange) {
     sinks_.at(topic)->set_exchange(exchange);
@@ -266,6 +274,7 @@ class Task final : private ProcessorHost {
     NodeId id = 0;
     const std::string* planned_topic = nullptr;   // as named in the plan
     state::KeyValueStore* keyed_store = nullptr;  // of a keyed function that gets its records
+    const EmitterBase* emitter = nullptr;
   };
   struct Reader {
     const Source* source;

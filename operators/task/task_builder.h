@@ -71,6 +71,9 @@ class Task::Builder final : public Wiring, public TaskWiring {
   // Call after node `id` was made.
   void count(NodeId id, const Node* made) {
     const PlanNode& planned = task_.parts_.plan->nodes[id];
+    for (Source& source : task_.sources_) {
+      source.emitter = source.id == id ? emitters_[id] : source.emitter;
+    }
     const bool has_topic = planned.kind == NodeKind::kSink && !planned.topics.empty();
     task_.counters_.add(id, made, emitters_[id],
                         has_topic ? task_.sinks_.at(planned.topics.front()).get() : nullptr);

@@ -5,6 +5,7 @@
 #include "operators/task/task.h"
 #include "operators/testing/lanes_test_stage.h"
 
+#include <weir/operators/internal/optimize.h>
 #include <weir/operators/testing/topology_test_driver.h>
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
@@ -82,11 +83,18 @@ struct OwnedInput {
   Headers headers;
 };
 
+Topology optimized(const Topology& topology, const ErrorPolicies& errors) {
+  AppOptions options;
+  options.processing_exception_handler =
+      errors.processing == ErrorResponse::kFail ? "fail" : "continue";
+  return internal::optimize(topology, options).topology;
+}
+
 }  // namespace
 
 struct TopologyTestDriver::State {
-  State(Topology given, Options given_options, std::unique_ptr<CapturingSink> log)
-      : topology(std::move(given)),
+  State(const Topology& given, Options given_options, std::unique_ptr<CapturingSink> log)
+      : topology(optimized(given, given_options.errors)),
         options(std::move(given_options)),
         clock(options.now),
         sink(*log),

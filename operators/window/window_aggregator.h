@@ -37,7 +37,7 @@ struct WindowParts {
 
 // How records may be merged into their windows later; kNone if each must be added at once.
 inline Merging deferred_merging(const WindowParts& parts) {
-  return parts.input.objects == nullptr || parts.options.emit != Emit::kOnClose
+  return parts.input.objects == nullptr || !parts.slot.choices.shares_panes
              ? Merging::kNone
              : parts.input.objects->traits.merging;
 }

@@ -19,8 +19,7 @@ std::unique_ptr<WindowLogic> make_window_logic(const WindowParts& parts) {
   if (shape.kind == WindowKind::kSliding) {
     return make_sliding_aggregator(parts);
   }
-  const bool overlaps = shape.kind == WindowKind::kHopping && shape.advance_ms < shape.size_ms;
-  if (overlaps && deferred_merging(parts) >= Merging::kAssociative) {
+  if (deferred_merging(parts) >= Merging::kAssociative) {
     return make_pane_aggregator(parts);
   }
   return make_aligned_aggregator(parts);
@@ -33,10 +32,7 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
   if (options.shape->kind == WindowKind::kSliding) {
     input.takes_null_values = false;
   }
-  // A count calls no function that could throw.
-  if (input.objects != nullptr &&
-      !(input.is_count ? is_only_user_of_store(slot)
-                       : may_hold_objects(slot, site_.task, input.objects->traits))) {
+  if (input.objects != nullptr && !may_hold_objects(slot, input.objects->traits)) {
     input.objects = nullptr;
   }
   takes_null_values_ = input.takes_null_values;

@@ -1,6 +1,8 @@
 // Batches, threads and packed rows must not show in the results or messages of a run on files.
 #include "apps/lib/input/csv_reader.h"
 #include "apps/lib/input/file_records.h"
+#include "operators/optimize/direct_calls.h"
+#include "operators/optimize/packed_rows.h"
 
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
@@ -211,9 +213,7 @@ TEST_F(FileDecoding, APackedRowKeepsEveryMember) {
   weir::StreamBuilder builder;
   builder.from(kOrders, &Order::at).to(weir::Topic<std::string, Order>{"copies"});
   const weir::Topology topology = std::move(builder).build();
-  ASSERT_TRUE(weir::internal::user_topics(weir::internal::with_packed_rows(topology, "orders"))
-                  .inputs.at("orders")
-                  .has_packed_rows);
+  ASSERT_TRUE(weir::internal::with_packed_rows(topology, "orders").has_value());
   const auto results = weir::run_files(topology, {{kOrders, path()}}).value().outputs.at("copies");
   ASSERT_EQ(results.size(), lines.size());
   for (std::size_t i = 0; i < lines.size(); ++i) {

@@ -1,4 +1,6 @@
 // What a run on files omits or does in parallel must not show in its results.
+#include "operators/optimize/direct_calls.h"
+
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
 #include <weir/state/json_serde.h>

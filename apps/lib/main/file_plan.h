@@ -4,21 +4,22 @@
 #include "apps/lib/main/selection.h"
 #include "apps/lib/main/transient_run.h"
 
-#include <weir/operators/internal/explain.h>
+#include <weir/operators/internal/optimize.h>
 
-#include <optional>
+#include <string>
 #include <vector>
 
 namespace weir::main_program {
 
-// The cheapest way to get a topology's results for these files (docs/adr/0069).
+// A run on files as the planner has chosen it (docs/adr/0069).
 struct FilePlan {
-  static FilePlan choose(Trial trial, const std::vector<InputSource>& sources,
-                         const Selection& selection);
-
-  Trial trial;
-  std::optional<Partitioning> partitioning = {};  // set if repartitions have become calls
-  std::vector<internal::PassChoice> choices = {};
+  Trial trial;  // has the topology of `input`
+  internal::ExecutionPlan input;
 };
+
+// Its state is in `directory`. Errors: the topology's.
+Result<FilePlan> plan_files(const std::string& directory, const Topology& topology,
+                            const std::vector<InputSource>& sources, AppOptions options,
+                            const Selection& selection);
 
 }  // namespace weir::main_program

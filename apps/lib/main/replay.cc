@@ -6,7 +6,7 @@
 #include <weir/log/internal/topic_overlay.h>
 #include <weir/main/replay.h>
 #include <weir/operators/internal/lanes_settings.h>
-#include <weir/operators/internal/service_plan.h>
+#include <weir/operators/internal/optimize.h>
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
@@ -80,19 +80,12 @@ Status Replay::open(Backend& stored, const cli::Notices& notices) {
   return {};
 }
 
-// The repartition of a single partition can be a call, as in a run on files.
 Trial Replay::direct_trial() const {
+  const auto& partitions = history_->stored_offsets();
+  const internal::RunFacts facts{.only_partition =
+                                     partitions.size() == 1 ? partitions.begin()->first.topic : ""};
   Trial direct = trial_;
-  const AppOptions& options = direct.options;
-  const bool needs_one_task =
-      options.num_stream_threads == 1 || internal::repartitions_only_to_count(direct.topology);
-  if (history_->stored_offsets().size() == 1 && needs_one_task &&
-      !direct.topics.has_rejoining_branches && options.dead_letter_topic.empty() &&
-      !internal::may_skip_records(options)) {
-    const std::string& input = history_->stored_offsets().begin()->first.topic;
-    direct.topology =
-        internal::with_handovers(trial_.topology, input, false).value_or(trial_.topology);
-  }
+  direct.topology = internal::optimize_input(trial_.topology, trial_.options, facts).topology;
   return direct;
 }
 

@@ -36,7 +36,7 @@ struct InputLine {
 // Divides the packed rows of an input by the key that they will get.
 struct Partitioning {
   internal::KeyWriter key_of;
-  std::int32_t partitions = 1;
+  std::int32_t partitions = 0;  // 0: any number
 };
 
 // Gives the lines of one source their keys, times and packed rows. A function of the program may

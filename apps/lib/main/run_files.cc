@@ -4,7 +4,6 @@
 #include "apps/lib/main/replay.h"
 
 #include <weir/log/internal/topic_overlay.h>
-#include <weir/operators/internal/lanes_settings.h>
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
@@ -37,10 +36,9 @@ class FileJob {
  public:
   FileJob(FilePlan plan, cli::Notices& notices)
       : trial_(std::move(plan.trial)),
-        partitioning_(std::move(plan.partitioning)),
+        partitioning_{std::move(plan.input.key_of), plan.input.partitions},
         notices_(notices),
-        input_(trial_.topics, trial_.options, {first_time_, 1}, notices,
-               partitioning_.value_or(Partitioning())) {}
+        input_(trial_.topics, trial_.options, {first_time_, 1}, notices, partitioning_) {}
 
   Result<OrderedRun> run(const std::vector<InputSource>& sources, const Selection& selection) {
     WEIR_TRY(check_selection(trial_, selection));
@@ -78,8 +76,8 @@ class FileJob {
   // Several partitions reveal state that is split over them. But equal timestamps are merged by
   // partition, so only records that share one keep their order.
   std::int32_t partition_count(bool has_keys) const {
-    if (partitioning_.has_value()) {
-      return partitioning_->partitions;
+    if (partitioning_.partitions != 0) {
+      return partitioning_.partitions;
     }
     return topics_.merges_partitions && has_keys ? 1 : 4;
   }
@@ -188,7 +186,7 @@ class FileJob {
   }
 
   const Trial trial_;
-  const std::optional<Partitioning> partitioning_;
+  const Partitioning partitioning_;
   const internal::UserTopics& topics_ = trial_.topics;
   const cli::Notices& notices_;
   TransientLog log_;
@@ -199,18 +197,6 @@ class FileJob {
 };
 
 }  // namespace
-
-Result<FilePlan> plan_files(const std::string& directory, const Topology& topology,
-                            const std::vector<InputSource>& sources, AppOptions options,
-                            const Selection& selection) {
-  WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options)));
-  if (trial.topics.has_lanes) {
-    const bool has_event_times = std::ranges::any_of(
-        trial.topics.inputs, [](const auto& input) { return input.second.has_payload_time; });
-    trial.topology = internal::with_lanes_on_files(trial.topology, has_event_times);
-  }
-  return FilePlan::choose(std::move(trial), sources, selection);
-}
 
 Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,
                                 const std::vector<InputSource>& sources, AppOptions options,

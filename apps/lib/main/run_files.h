@@ -1,6 +1,5 @@
 #pragma once
 
-#include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/ordered_run.h"
 #include "apps/lib/main/sorted_input.h"
 
@@ -8,11 +7,6 @@
 #include <vector>
 
 namespace weir::main_program {
-
-// What run_files_in() would run. It reads and writes nothing.
-Result<FilePlan> plan_files(const std::string& directory, const Topology& topology,
-                            const std::vector<InputSource>& sources, AppOptions options,
-                            const Selection& selection);
 
 // weir::run_files() with its log and state in `directory`.
 Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,

@@ -3,6 +3,7 @@
 #include "apps/cli/stream_program.h"
 #include "apps/lib/import/core/history_config.h"
 #include "apps/lib/input/text/escape.h"
+#include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/job_runner.h"
 #include "apps/lib/main/load_command.h"
 #include "apps/lib/main/program_end.h"
@@ -11,7 +12,7 @@
 #include "apps/lib/main/run_files.h"
 
 #include <weir/main.h>
-#include <weir/operators/internal/service_plan.h>
+#include <weir/operators/internal/optimize.h>
 #include <weir/operators/internal/user_topics.h>
 #include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/logger.h>
@@ -117,31 +118,18 @@ Result<Topology> rename_topics(const Topology& topology, const AppOptions& defau
                                        std::move(others));
 }
 
-// Adding the topic later stops all instances, which on a cluster are replaced one at a time.
-internal::NewApplications new_applications(const CommandLine& line) {
-  return line.options.common.is_cluster() ? internal::NewApplications::kKeepTopics
-                                          : internal::NewApplications::kHandOver;
-}
-
-// It opens no log, so it describes the first start of a service.
+// It opens no log, so it cannot know whether a replay has just one partition.
 Result<std::string> explain(const Topology& topology, const AppOptions& defaults,
-                            const CommandLine& line, bool has_jobs) {
+                            const CommandLine& line) {
   WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(defaults, line.options));
-  if (!line.files.read.empty()) {
-    WEIR_TRY_ASSIGN(const std::vector<InputSource> sources,
-                    input_sources(line.files, internal::user_topics(topology)));
-    WEIR_TRY_ASSIGN(FilePlan plan,
-                    plan_files({}, topology, sources, settings, line.replay.selection));
-    return internal::explain(plan.trial.topology, plan.trial.options, std::move(plan.choices));
+  if (line.files.read.empty()) {
+    return internal::explain({topology}, settings);
   }
-  internal::PassChoice calls =
-      internal::direct_calls_in_service(topology, settings, new_applications(line));
-  if (line.replay.replays || has_jobs) {
-    calls = {calls.pass, "", false, "a replay, an import or an export keeps all topics"};
-  } else if (line.options.partitions.value_or(1) > 1) {
-    calls = {calls.pass, "", false, "they need an input with one partition"};
-  }
-  return internal::explain(topology, settings, {calls});
+  WEIR_TRY_ASSIGN(const std::vector<InputSource> sources,
+                  input_sources(line.files, internal::user_topics(topology)));
+  WEIR_TRY_ASSIGN(const FilePlan plan,
+                  plan_files({}, topology, sources, settings, line.replay.selection));
+  return internal::explain(plan.input, plan.trial.options);
 }
 
 int run_service(cli::StreamProgram program, const Topology& topology, CommandLine line,
@@ -166,12 +154,6 @@ int run_service(cli::StreamProgram program, const Topology& topology, CommandLin
     };
   }
   program.before_commit = flush_stdout;
-  if (jobs.empty()) {
-    const internal::NewApplications new_ones = new_applications(line);
-    program.optimize = [new_ones](const Topology& given, const AppOptions& settings, Backend& log) {
-      return internal::plan_for_service(given, settings, log, new_ones);
-    };
-  }
   JobRunner runner(std::move(jobs), topology,
                    {!options.until_end, line.resyncs, options.partitions});
   program.jobs = &runner;
@@ -212,7 +194,7 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
   }
   end_at_closed_pipe();
   if (line.explains) {
-    const Result<std::string> text = explain(*topology, program.defaults, line, !jobs.empty());
+    const Result<std::string> text = explain(*topology, program.defaults, line);
     fmt::print("{}", text.ok() ? *text : "");
     return text.ok() ? cli::kOk : cli::report(program.name.c_str(), text.error());
   }

@@ -1,3 +1,4 @@
+#include "operators/optimize/direct_calls.h"
 #include "operators/plan/order_plan.h"
 #include "operators/plan/ordered_stages.h"
 #include "operators/plan/output_windows.h"

@@ -17,6 +17,9 @@ namespace weir::internal {
 
 // int64, big-endian, starts at 0. Needs neither a typed key nor a typed value.
 class CountCore : public StoreOperator {
+ public:
+  std::size_t partial_counts_max() const final;
+
  protected:
   using StoreOperator::StoreOperator;
   Applied apply(Entry* entry, NullableBytes stored, const Input& input, const Flow& flow) final;

@@ -52,6 +52,8 @@ struct Flow {
   bool is_out_of_order = false;
   // For a RawReceiver: the values are valid or omitted, and must not be decoded to check them.
   bool is_value_checked = false;
+  // For a count: the records are those of PartialCounts.
+  bool has_partial_counts = false;
   // The record does not advance stream time: it is in the future, or of a table that loads first.
   bool is_untimed = false;
   // The record as the task read it; null when a result leaves its cache and in punctuators.
@@ -364,6 +366,8 @@ class RawReceiver {
                            std::size_t& progress) = 0;
   // Whether it needs no decoded value if Flow::is_value_checked is set.
   virtual bool keeps_bytes() const { return false; }
+  // For how many keys PartialCounts may wait; 0 if it takes none.
+  virtual std::size_t partial_counts_max() const { return 0; }
 };
 
 // Counts the records that leave a node. The counters are plain: only the task's thread reads them.
@@ -377,6 +381,14 @@ class EmitterBase {
     raw.receive_run(records, flow, progress);
     forwarded_ += progress - (task.is_paused() ? 1 : 0);  // that record comes again
   }
+  // The only receiver, if it takes raw records; else null.
+  RawReceiver* raw() const { return directed_.size() == 1 ? raw_ : nullptr; }
+  std::size_t partial_counts_max() const {
+    return raw() == nullptr ? 0 : raw_->partial_counts_max();
+  }
+  // Passes all of these PartialCounts to it, and returns the number of records that they stand for.
+  std::uint64_t forward_counts(std::span<const RecordView> counts, Flow& flow,
+                               TaskContext& task) const;
   // The records that went to all receivers, and those that went to only one, by receiver.
   std::uint64_t forwarded() const { return forwarded_; }
   std::span<const std::uint64_t> directed() const { return directed_; }
@@ -384,6 +396,7 @@ class EmitterBase {
  protected:
   mutable std::uint64_t forwarded_ = 0;
   mutable std::vector<std::uint64_t> directed_;
+  RawReceiver* raw_ = nullptr;
 };
 
 // The outgoing edges of a node, in the order in which they were made.
@@ -406,14 +419,11 @@ class Emitter final : public EmitterBase {
     ++directed_[child];
     receivers_[child]->receive(key, value, flow);
   }
-  // The only receiver, if it takes raw records; else null.
-  RawReceiver* raw() const { return receivers_.size() == 1 ? raw_ : nullptr; }
   bool empty() const { return receivers_.empty(); }
   std::size_t size() const { return receivers_.size(); }
 
  private:
   std::vector<Receiver<K, V>*> receivers_;
-  RawReceiver* raw_ = nullptr;
 };
 
 class Node {
@@ -542,6 +552,17 @@ class Wiring {
   virtual Node* node(NodeId id) = 0;
 };
 
+// What the planner has chosen for a node. None of it changes a result.
+struct NodeChoices {
+  bool is_direct_call = false;  // in place of a repartition's sink
+  // Of such a call or sink.
+  RepartitionValues values = RepartitionValues::kEncoded;
+  bool combines_counts = false;
+  // Of an aggregation, as far as the type of its aggregate allows.
+  bool holds_objects = false;
+  bool shares_panes = false;
+};
+
 // The plan's view of the node that is to be made. Borrows from the plan.
 struct NodeSlot {
   NodeId id = 0;
@@ -552,6 +573,7 @@ struct NodeSlot {
   // Something behind this node asks for the old values of a table's changes.
   bool sends_old_values = false;
   const Plan* plan = nullptr;
+  NodeChoices choices = {};
 };
 
 // Appends the bytes of the key that a value gets. Returns false if that key is null.

@@ -1,36 +1,57 @@
 #pragma once
 
-#include <weir/operators/internal/count_queue.h>
 #include <weir/operators/internal/nodes.h>
+#include <weir/operators/internal/partial_counts.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/source_node.h>
 
-#include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
+#include <type_traits>
 
 // A repartition without a topic, for a writer and a reader that are the same single task.
 
 namespace weir::internal {
 
-enum class HandoverReaders : std::uint8_t {
-  kAny,
-  kCounts,      // they use no value
-  kPlainCount,  // one count without windows
+// Adds up the keys on their way to a count in the same task.
+class DirectCounts final : PartialCounts::Target {
+ public:
+  // Borrows all. The count is the only receiver of `emitter`.
+  DirectCounts(const EmitterBase& emitter, TaskContext& task) : emitter_(emitter), task_(task) {}
+
+  void add(const std::string& key, const Flow& flow) {
+    stream_time_ = flow.record.stream_time;
+    counts_.add(key, 0, key.size(), flow.record.timestamp);
+  }
+  void flush(Timestamp stream_time) {
+    stream_time_ = stream_time;
+    counts_.flush();
+  }
+
+ private:
+  std::size_t keys_max() const override { return emitter_.partial_counts_max(); }
+  void add_counts(std::span<const RecordView> counts) override {
+    Flow flow;
+    flow.record.stream_time = stream_time_;
+    emitter_.forward_counts(counts, flow, task_);
+  }
+
+  const EmitterBase& emitter_;
+  TaskContext& task_;
+  Timestamp stream_time_ = kNoTimestamp;
+  PartialCounts counts_{*this};
 };
-HandoverReaders handover_readers(const NodeSlot& slot);
 
 // Forwards what the reader of the topic would have decoded.
 template <class K, class V>
 class HandoverNode final : public EmittingNode<K, V>, public Receiver<K, V> {
  public:
-  HandoverNode(const NodeSite& site, HandoverReaders readers) : site_(site), readers_(readers) {}
+  HandoverNode(const NodeSite& site, const NodeChoices& choices) : site_(site), choices_(choices) {}
 
   bool init() override {
-    if (RawReceiver* const count = this->emitter_.raw();
-        count != nullptr && kIsCheapToDecode<K> && readers_ == HandoverReaders::kPlainCount) {
-      queue_.emplace(this->emitter_, *count, site_.task);
+    if (kIsCheapToDecode<K> && choices_.combines_counts &&
+        this->emitter_.partial_counts_max() != 0) {
+      counts_ = std::make_unique<DirectCounts>(this->emitter_, site_.task);
     }
     return false;
   }
@@ -39,9 +60,14 @@ class HandoverNode final : public EmittingNode<K, V>, public Receiver<K, V> {
     if (is_null_key(key)) {
       return;
     }
-    if (queue_.has_value() && !is_null_key(&value)) {
-      append_bytes(*key, queue_->bytes());
-      queue_->add(flow);
+    if (counts_ != nullptr && !is_null_key(&value)) {
+      if constexpr (std::is_same_v<K, std::string>) {
+        counts_->add(*key, flow);
+      } else {
+        bytes_.clear();
+        append_bytes(*key, bytes_);
+        counts_->add(bytes_, flow);
+      }
       return;
     }
     const SourceValue& source = site_.task.source_value();
@@ -49,7 +75,7 @@ class HandoverNode final : public EmittingNode<K, V>, public Receiver<K, V> {
                             (source.type == &kTypeTag<V> || source.type == &kTypeTag<Unpacked<V>>);
     const K* const read_key = reread(*key, key_, "key", flow);
     const V* const read_value =
-        read_key == nullptr || is_decoded || readers_ != HandoverReaders::kAny
+        read_key == nullptr || is_decoded || choices_.values == RepartitionValues::kOmitted
             ? &value
             : reread(value, value_, "value", flow);
     if (read_key != nullptr && read_value != nullptr) {
@@ -58,8 +84,8 @@ class HandoverNode final : public EmittingNode<K, V>, public Receiver<K, V> {
   }
 
   void flush_buffered(Timestamp stream_time, bool /*early*/) override {
-    if (queue_.has_value()) {
-      queue_->flush(stream_time);
+    if (counts_ != nullptr) {
+      counts_->flush(stream_time);
     }
   }
 
@@ -82,8 +108,8 @@ class HandoverNode final : public EmittingNode<K, V>, public Receiver<K, V> {
   }
 
   NodeSite site_;
-  HandoverReaders readers_;
-  std::optional<CountQueue> queue_;
+  NodeChoices choices_;
+  std::unique_ptr<DirectCounts> counts_;
   std::string bytes_;
   SourceField<K> key_;
   SourceField<V> value_;
@@ -95,7 +121,7 @@ class HandoverFactory final : public NodeFactory {
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     return wire<K, V>(
         slot, wiring,
-        make_node<HandoverNode<K, V>>(NodeSite{wiring.task(), slot.name}, handover_readers(slot)));
+        make_node<HandoverNode<K, V>>(NodeSite{wiring.task(), slot.name}, slot.choices));
   }
 };
 

@@ -11,6 +11,9 @@ enum class Pass : std::uint8_t {
   kKeyedInput,
   kPackedRows,
   kOmittedValues,
+  kCombinedCounts,
+  kHeldObjects,
+  kPanes,
   // Windows store partial aggregates, as version 0.6 chose for new applications. It is off unless a
   // test needs such an application, because those must be drained before their program changes.
   kPartialAggregates,

@@ -79,9 +79,6 @@ bool has_versioned_input(const NodeSlot& slot);
 // Whether a repartition sink must pass null keys on to a left or outer join.
 bool keeps_null_keys(const NodeSlot& slot);
 
-// The least that the readers of a sink's topic need of its values.
-RepartitionValues repartition_values(const NodeSlot& slot);
-
 // Converts the stored values of a store or of lanes from an earlier type.
 struct StateUpgrade {
   std::string name;

@@ -107,6 +107,8 @@ class SinkBuffer {
   };
   HeadersView result_headers(const SinkMark& mark, const Flow& flow);
   std::uint32_t choose_partition(const SinkMark& mark);
+  bool count(const SinkMark& mark, Timestamp timestamp, HeadersView headers);
+  void await_readers_if_full();
   bool pass(const SinkMark& mark, const Entry& entry);
   RecordRef record_of(const Entry& entry) const;
   void send(std::uint32_t partition, std::span<const RecordRef> records, const Flow* flow);

@@ -154,8 +154,7 @@ class SinkFactory final : public NodeFactory {
   SinkFactory(std::string topic, bool drop_null_keys)
       : topic_(std::move(topic)), drop_null_keys_(drop_null_keys) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    RepartitionValues values =
-        std::min(repartition_values(slot), wiring.task().repartition_values());
+    RepartitionValues values = std::min(slot.choices.values, wiring.task().repartition_values());
     if (values == RepartitionValues::kOmitted && !can_omit_value<PlainOf<V>>()) {
       values = RepartitionValues::kAsRead;
     }

@@ -60,6 +60,8 @@ class StoreCache {
   // Whether updated() wants to know what was stored before.
   bool wants_old_value() const { return sends_old_values_ && !is_caching(); }
   bool is_caching() const { return is_caching_ && budget_.bytes_max != 0; }
+  // How many results may wait; 0 without caching.
+  std::size_t results_max() const;
   // Forwards every update at once, whatever the budget.
   void disable_caching() { is_caching_ = false; }
   // Calls `watcher` after each update. It may delete other entries.

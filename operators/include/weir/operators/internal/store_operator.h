@@ -94,6 +94,7 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
                ? flow.record.timestamp
                : std::max(state::KeyValueStore::timestamp(entry), flow.record.timestamp);
   }
+  bool checks_keys() const { return checks_.key != nullptr; }
   void drop_null_key(const Flow& flow) { site_.drop(DropReason::kNullKey, flow); }
   void drop_null_value(const Flow& flow) { site_.drop(DropReason::kNullValue, flow); }
 

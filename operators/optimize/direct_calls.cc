@@ -1,9 +1,10 @@
+#include "operators/optimize/direct_calls.h"
+
 #include "operators/plan/graph.h"
 #include "operators/plan/plan.h"
 #include "operators/plan/record_path.h"
 
 #include <weir/operators/internal/nodes.h>
-#include <weir/operators/internal/user_topics.h>
 
 #include <algorithm>
 #include <memory>
@@ -89,6 +90,7 @@ bool hand_over(Plan& plan, const RepartitionTopic& topic, bool is_sorted) {
   }
   make_operator(sink, Operator::kPartitionClaim, topic.ends.handover);
   make_operator(source, Operator::kPass, std::make_shared<const PassFactory>());
+  sink.choices.is_direct_call = true;
   sink.children = {reader};
   sink.child_names = {source.name};
   source.parents = {writer};
@@ -127,7 +129,6 @@ std::optional<Topology> with_handovers(const Topology& topology, const std::stri
   if (plan->repartition_topics.size() == given.repartition_topics.size()) {
     return std::nullopt;
   }
-  plan->needs_single_tasks = true;
   plan->sub_topologies = cut_into_sub_topologies(*plan);
   return Topology(std::move(plan));
 }

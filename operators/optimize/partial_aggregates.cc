@@ -1,4 +1,4 @@
-#include "operators/app/pre_aggregation_choice.h"
+#include "operators/optimize/partial_aggregates.h"
 
 #include "operators/plan/graph.h"
 #include "operators/plan/order_plan.h"

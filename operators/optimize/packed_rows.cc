@@ -1,6 +1,8 @@
+#include "operators/optimize/packed_rows.h"
+
 #include "operators/plan/plan.h"
 
-#include <weir/operators/internal/user_topics.h>
+#include <weir/state/internal/packed_row.h>
 
 #include <algorithm>
 #include <memory>
@@ -64,7 +66,7 @@ class PackedProbe {
 
 }  // namespace
 
-Topology with_packed_rows(const Topology& topology, const std::string& input) {
+std::optional<Topology> with_packed_rows(const Topology& topology, const std::string& input) {
   auto plan = std::make_shared<Plan>(topology.plan());
   const auto uses_input = [&input](const PlanNode& node) {
     return std::ranges::count(node.topics, input) > 0 ||
@@ -72,13 +74,13 @@ Topology with_packed_rows(const Topology& topology, const std::string& input) {
   };
   if (std::ranges::count_if(plan->nodes, uses_input) != 1 ||
       std::ranges::count(plan->global_tables, input, &PlanGlobalTable::topic) > 0) {
-    return topology;
+    return std::nullopt;
   }
   PlanNode& source = *std::ranges::find_if(plan->nodes, uses_input);
   if (source.topics.size() != 1 || source.input.row_type.shape == nullptr ||
       !can_pack(*source.input.row_type.shape) || source.factory->timestamp_extractor().takes_key ||
       needs_text(*plan, source)) {
-    return topology;
+    return std::nullopt;
   }
   source.input.has_packed_rows = true;
   source.input.probe = PackedProbe(source);
