@@ -153,12 +153,23 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
       if (InputLine& line = lines_[delivered_]; line.problem.ok()) {
         line.key = line.key.is_null() ? line.key : next_bytes(line.key.size());
         line.value = next_bytes(line.value.size());
+        prefetch(line.object);
       }
     }
     return take_(std::span(lines_).subspan(first, delivered_ - first));
   }
 
  private:
+  // Another core has decoded it, and the timestamp function would wait for each object in turn.
+  void prefetch(const void* object) const {
+    constexpr std::size_t kLineBytes = 64;
+    const std::size_t bytes =
+        object == nullptr ? 0 : std::min<std::size_t>(type_.shape->footprint, 4 * kLineBytes);
+    for (std::size_t end = bytes; end > 0; end -= std::min(end, kLineBytes)) {
+      __builtin_prefetch(static_cast<const char*>(object) + end - 1);
+    }
+  }
+
   // `member` is the JSON of the key, if the reader of the row has found it.
   bool add_key(InputLine& line, std::string_view text, std::string_view member) {
     line.value = text;
