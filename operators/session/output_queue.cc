@@ -207,10 +207,13 @@ Status OutputQueue::send(const std::vector<OutputRecord>& outputs) {
     needs_flush_ = true;
     WEIR_TRY_ASSIGN(const KeyLayout layout, layout_for(first, topic));
     const PartitionId partition = partition_of(first, layout);
+    const auto joins_batch = [&](const OutputRecord& output) {
+      return output.topic == first.topic &&
+             output.session_hash.has_value() == first.session_hash.has_value() &&
+             partition_of(output, layout) == partition;
+    };
     batch_.assign(1, first.ref());
-    while (++next != outputs.end() && next->topic == first.topic &&
-           next->session_hash.has_value() == first.session_hash.has_value() &&
-           partition_of(*next, layout) == partition) {
+    for (++next; next != outputs.end() && joins_batch(*next); ++next) {
       batch_.push_back(next->ref());
     }
     WEIR_TRY(sink_->send(topic.info().handle, partition, batch_));
