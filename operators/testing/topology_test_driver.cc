@@ -83,24 +83,22 @@ struct OwnedInput {
   Headers headers;
 };
 
-Topology optimized(const Topology& topology, const ErrorPolicies& errors) {
-  AppOptions options;
-  options.processing_exception_handler =
-      errors.processing == ErrorResponse::kFail ? "fail" : "continue";
-  return internal::optimize(topology, options).topology;
-}
-
 }  // namespace
 
 struct TopologyTestDriver::State {
-  State(const Topology& given, Options given_options, std::unique_ptr<CapturingSink> log)
-      : topology(optimized(given, given_options.errors)),
+  State(Topology given, Options given_options, std::unique_ptr<CapturingSink> log)
+      : topology(std::move(given)),
         options(std::move(given_options)),
         clock(options.now),
         sink(*log),
         committer(std::move(log)),
         registry(std::make_shared<internal::StoreRegistry>(options.application_id,
-                                                           topology.plan().all_stores())) {}
+                                                           topology.plan().all_stores())) {
+    AppOptions settings;
+    settings.processing_exception_handler =
+        options.errors.processing == ErrorResponse::kFail ? "fail" : "continue";
+    topology = internal::optimize(topology, settings).topology;
+  }
 
   struct Input {
     internal::Task* task = nullptr;
