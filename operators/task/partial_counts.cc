@@ -1,13 +1,15 @@
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/internal/partial_counts.h>
+#include <weir/state/key_hash.h>
 
 #include <algorithm>
 #include <bit>
-#include <cstring>
 #include <utility>
 
 namespace weir::internal {
 namespace {
+
+using state::internal::load64;
 
 static_assert(std::endian::native == std::endian::little);
 constexpr std::size_t kShortBytesMax = 15;
@@ -23,12 +25,6 @@ constexpr auto kKeyMasks = [] {
   return masks;
 }();
 
-std::uint64_t word_at(const char* bytes) {
-  std::uint64_t word = 0;
-  std::memcpy(&word, bytes, sizeof(word));
-  return word;
-}
-
 template <class T>
 ByteView bytes_of(const T& object, std::size_t size = sizeof(T)) {
   return {reinterpret_cast<const char*>(&object), size};
@@ -37,7 +33,7 @@ ByteView bytes_of(const T& object, std::size_t size = sizeof(T)) {
 }  // namespace
 
 std::int64_t PartialCounts::count_of(ByteView value) {
-  return static_cast<std::int64_t>(word_at(value.data()));
+  return static_cast<std::int64_t>(load64(value.data()));
 }
 
 PartialCounts::PartialCounts(Target& target) : target_(target), batch_(kBatchMax), slots_(kSlots) {
@@ -56,8 +52,8 @@ bool PartialCounts::add(const std::string& text, std::size_t begin, std::size_t 
   const char* const key = text.data() + begin;
   if (size <= kShortBytesMax && begin + kShortBytesMax <= text.capacity()) [[likely]] {
     ShortKey& added = batch_[batch_size_++];
-    added = {{word_at(key) & kKeyMasks[size][0],
-              (word_at(key + 8) & kKeyMasks[size][1]) | (std::uint64_t{size} << kSizeShift)},
+    added = {{load64(key) & kKeyMasks[size][0],
+              (load64(key + 8) & kKeyMasks[size][1]) | (std::uint64_t{size} << kSizeShift)},
              1,
              timestamp};
     __builtin_prefetch(&slots_[slot_of(added)], 1);
