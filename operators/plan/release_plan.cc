@@ -39,8 +39,9 @@ class ReleasePlanner {
     for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
       const PlanNode& node = plan_.nodes[id];
       report_inherent_order(id);
-      if ((!has_own_time(node) && node.traits.time == TimeUse::kNone) ||
-          is_behind(id, &PlanNode::uses_processing_time)) {
+      const bool has_time = has_own_time(node) || node.traits.time != TimeUse::kNone ||
+                            node.op == Operator::kLaneClock;
+      if (!has_time || is_behind(id, &PlanNode::uses_processing_time)) {
         continue;
       }
       set_lags(id);

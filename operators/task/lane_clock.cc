@@ -38,6 +38,12 @@ bool LaneClock::init() {
   return false;
 }
 
+void LaneClock::admit(Flow& flow) {
+  if (clock_ == TimerClock::kEventTime && timers_.has_value()) {
+    advance_time(core_.admit(flow.record.timestamp), flow);
+  }
+}
+
 void LaneClock::Requests::receive(const std::string* key, const std::string& value, Flow& flow) {
   ProcessorCore& core = clock_.core_;
   if (key == nullptr || value.size() != sizeof(Timestamp) || !clock_.timers_.has_value()) {

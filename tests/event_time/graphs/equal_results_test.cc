@@ -37,7 +37,7 @@ TEST(Graphs, GiveTheSerialResultsInAReplay) {
 // Sessions with different starts end together. max_keys restarts among simultaneous keys.
 TEST(Graphs, GiveTheSerialResultsInRareCases) {
   Checker checker(compare_with_reference);
-  for (const std::uint64_t seed : {1079U, 1272U, 1588U, 869U, 1141U}) {
+  for (const std::uint64_t seed : {1079U, 1272U, 1588U, 869U, 1141U, 1648U}) {
     checker.expect_to_pass(generate_graph(seed), draw_run(seed, Mode::kService));
   }
 }

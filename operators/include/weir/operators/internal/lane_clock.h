@@ -26,6 +26,11 @@ class LaneClock : public Node {
   Timestamp closing_time() override { return core_.closing_time(); }
   Timestamp next_release_time() override { return core_.next_release_time(); }
 
+ protected:
+  // A record that an operator upstream has withheld can be ahead of the time of other keys. The
+  // lanes fire the timers of its own key.
+  void admit(Flow& flow);
+
  private:
   class Requests final : public Receiver<std::string, std::string> {
    public:
@@ -56,7 +61,7 @@ class LaneClockNode final : public LaneClock, public Receiver<K, V> {
   }
 
   void receive(const K* key, const V& value, Flow& flow) override {
-    advance_time(flow.record.timestamp, flow);
+    admit(flow);
     emitter_.forward(key, value, flow);
   }
 
