@@ -54,6 +54,7 @@ Scenario pipeline_of(std::uint64_t number) {
          scenario.timing == event_time::Timing::kRising)) {
       return scenario;
     }
+    seed = scenario.seed;  // the search for a rejoining one has passed those before it
   }
 }
 
