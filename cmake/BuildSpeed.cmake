@@ -70,13 +70,14 @@ set(weir_unused_by_demo
   "^log/format/protocol/(frame|requests|backup_messages)"
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http/|lane/|io/shell_command)"
   "^state/serde/(field_codec|json_(kept_numbers|labels|layout|reader|scan|writer)|(list|protobuf)_serde|packed_)"
-  "^operators/(calendar|changes|join|window|session)/" "^operators/task/lane_clock"
+  "^operators/(calendar|changes|join|window|session)/" "^operators/task/(broadcast_|lane_clock)"
+  "^operators/aggregate/(column|decimal_sum|distinct_values|partial_values|quantile_sketch|rolling)"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
   "^operators/app/(renamed_topics|replay_plan)" "^operators/plan/user_topics"
   "^operators/optimize/(direct_calls|explain|input_passes|packed_rows)")
 set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)" "/grace_buffer"
-  "/window_(plan|shape)" "/row_states" "/(calendar|time_zone|yearly_rule|zone_names)"
+  "/window_(plan|shape)" "/(calendar|time_zone|yearly_rule|zone_names)"
   "^runtime/lane/(commit_metadata|lane_map|retry_policy|session_claim|session_settings)")
 
 # weir_is_unused_by_demo(VARIABLE SOURCE): SOURCE is relative to the project's root.

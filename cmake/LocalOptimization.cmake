@@ -13,7 +13,7 @@ set(weir_local_sources
   "^state/(store|timed|spill)/" "^state/serde/(field_codec|json_|list_serde|packed_row|scaled_number|serde\\.)"
   "^state/schemas/json_schema_(node|pattern\\.|validator)"
   "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
-  "^operators/(task|window|calendar|join|changes)/" "^operators/upgrade/(placement_|key_)"
+  "^operators/(task|aggregate|window|calendar|join|changes)/" "^operators/upgrade/(placement_|key_)"
   "^operators/app/(input_scheduler|misplaced_keys|task_inputs|worker)"
   "^operators/session/(session_(effects|rows|store|turns|types|worker)|family_source|pending_effects|output_)"
   "^apps/word_count/"

@@ -47,8 +47,8 @@ ORDERS = {
         "cluster/net", "cluster/raft", "cluster/controller", "cluster/replica", "cluster/node",
         "server/broker", "server/security", "server/socket", "server/admin", "server/shared",
     ],
-    "operators": ["calendar", "plan", "optimize", "task", "window", "commit", "join", "changes", "instances", "upgrade",
-                  "query", "session", "app", "testing"],
+    "operators": ["calendar", "plan", "optimize", "task", "aggregate", "window", "commit", "join", "changes",
+                  "instances", "upgrade", "query", "session", "app", "testing"],
 }
 # The same for apps/, where public headers count too. The programs stand above all of these.
 APPS_ORDER = ["lib/input/json", "lib/input/text", "lib/input", "lib/registry", "lib/export", "lib/import", "lib/report",

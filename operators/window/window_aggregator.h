@@ -1,7 +1,7 @@
 #pragma once
 
 #include "operators/calendar/window_shape.h"
-#include "operators/task/decoded_rows.h"
+#include "operators/aggregate/decoded_rows.h"
 #include "operators/task/node_clock.h"
 #include "operators/task/release_pauses.h"
 

@@ -1,4 +1,4 @@
-#include "operators/window/quantile_sketch.h"
+#include "operators/aggregate/quantile_sketch.h"
 
 #include "tests/support/size_of_run.h"
 

@@ -1,7 +1,5 @@
 #pragma once
 
-#include "operators/window/standings.h"
-
 #include <weir/state/serde.h>
 
 #include <cstdint>
@@ -20,8 +18,11 @@ struct DistinctValue {
     }
     const auto bits = load_be<std::uint64_t>(rest.data());
     rest.remove_prefix(sizeof(bits));
-    WEIR_TRY_ASSIGN(const ByteView bytes, take_bytes(rest));
-    return DistinctValue{bits, bytes};
+    WEIR_TRY_ASSIGN(const NullableBytes bytes, take_element(rest));
+    if (bytes.is_null()) {
+      return unexpected_null("distinct value");
+    }
+    return DistinctValue{bits, bytes.view()};
   }
 };
 

@@ -1,4 +1,4 @@
-#include "operators/window/distinct_value.h"
+#include "operators/aggregate/distinct_value.h"
 
 #include <weir/operators/internal/columns_fold.h>
 

@@ -1,4 +1,4 @@
-#include "operators/task/decoded_rows.h"
+#include "operators/aggregate/decoded_rows.h"
 
 #include <weir/operators/internal/aggregate.h>
 #include <weir/operators/internal/partial_counts.h>

@@ -1,4 +1,4 @@
-#include "operators/task/decoded_rows.h"
+#include "operators/aggregate/decoded_rows.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/state/row_key.h>
