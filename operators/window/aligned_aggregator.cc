@@ -36,8 +36,8 @@ void AlignedAggregator::add_to_windows(ByteView key, Timestamp first, Timestamp 
     if (update_decoded(entry, start, timestamp, flow)) {
       continue;
     }
-    use_states(stored.is_null() ? ByteView() : states_of(state::KeyValueStore::key(*entry)));
-    update(entry, start, stored, timestamp, flow);
+    update(entry, start, stored.is_null() ? EncodedAggregate() : aggregate_of(*entry), timestamp,
+           flow);
   }
 }
 

@@ -98,7 +98,7 @@ class PaneAggregator final : public AlignedAggregator {
     const NullableBytes stored = state::KeyValueStore::value(*entry);
     const Timestamp latest =
         stored.is_null() ? kNoTimestamp : state::KeyValueStore::timestamp(*entry);
-    write(entry, start, add_count(stored, sum.count), std::max(latest, sum.latest), no_record_);
+    write(entry, start, {add_count(stored, sum.count)}, std::max(latest, sum.latest), no_record_);
   }
 
   void load_sums(std::size_t first) {

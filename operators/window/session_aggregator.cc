@@ -27,13 +27,11 @@ class SessionAggregator final : public WindowAggregator {
       return false;
     }
     // The user's functions run before the first write, so a skipped record deletes no session.
-    NullableBytes value;
-    use_states({});
+    sessions_.clear();
     for (const Neighbor& neighbor : neighbors_) {
-      value = merge(value, state::KeyValueStore::value(*neighbor.entry).view(),
-                    states_of(state::KeyValueStore::key(*neighbor.entry)));
+      sessions_.push_back(aggregate_of(*neighbor.entry));
     }
-    value = add(value);
+    const EncodedAggregate value = merge_and_add(sessions_);
     if (start != end) {
       for (const Neighbor& neighbor : neighbors_) {
         write(neighbor.entry, neighbor.end, {}, time, flow);
@@ -71,6 +69,7 @@ class SessionAggregator final : public WindowAggregator {
 
   state::SessionByteStore store_;
   std::vector<Neighbor> neighbors_;
+  std::vector<EncodedAggregate> sessions_;  // theirs
 };
 
 }  // namespace

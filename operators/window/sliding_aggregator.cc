@@ -276,11 +276,11 @@ class SlidingAggregator final : public WindowAggregator {
       return false;
     }
     const Timestamp time = flow.record.timestamp;
-    const NullableBytes base =
-        step.base == nullptr ? NullableBytes() : NullableBytes(step.base->value);
+    const EncodedAggregate base =
+        step.base == nullptr ? EncodedAggregate()
+                             : EncodedAggregate{ByteView(step.base->value), step.base->states};
     const Timestamp latest = step.base == nullptr ? time : std::max(time, step.base->latest);
     Entry* entry = checked(store_.find_or_load(key, step.start));
-    use_states(step.base == nullptr ? ByteView() : ByteView(step.base->states));
     if (step.start > time) {
       write(entry, step.start, base, latest, flow);
       return false;

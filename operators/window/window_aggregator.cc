@@ -27,8 +27,9 @@ WindowAggregator::WindowAggregator(const WindowParts& parts)
       bounds_(parts.bounds),
       clock_(parts.clock) {
   if (input_.objects != nullptr) {
-    merged_ = input_.objects->make_aggregate();
-    if (shape_.is_aligned() && (!input_.objects->traits.is_cheap || states_ != nullptr)) {
+    object_ = input_.objects->make_aggregate();
+    if (input_.holds_objects && shape_.is_aligned() &&
+        (!input_.objects->traits.is_cheap || states_ != nullptr)) {
       decoded_.emplace(site_, *input_.objects, rows(), states_, bounds_);
     }
   }
@@ -163,7 +164,23 @@ void WindowAggregator::receive_raw(const RecordView& record, Flow& flow) {
   }
 }
 
-void WindowAggregator::update(Entry* entry, Timestamp position, NullableBytes base,
+EncodedAggregate WindowAggregator::merge_and_add(std::span<const EncodedAggregate> sessions) {
+  if (input_.is_count) {
+    std::int64_t count = weight();
+    for (const EncodedAggregate& session : sessions) {
+      count += count_of(session.value);
+    }
+    return {add_count({}, count)};
+  }
+  object_->load({});
+  for (const EncodedAggregate& session : sessions) {
+    object_->absorb(session);
+  }
+  object_->add();
+  return object_->encode();
+}
+
+void WindowAggregator::update(Entry* entry, Timestamp position, const EncodedAggregate& base,
                               Timestamp timestamp, Flow& flow) {
   if (!input_.is_count) {
     input_.types.row = {state::KeyValueStore::key(*entry).substr(sizeof(Timestamp)), position,
@@ -173,8 +190,13 @@ void WindowAggregator::update(Entry* entry, Timestamp position, NullableBytes ba
     write(entry, position, add(base), timestamp, flow);
     return;
   }
-  std::optional<std::string> seed = (base.is_null() ? input_.types.initial() : base).to_owned();
-  const NullableBytes value = add(base);
+  std::optional<std::string> seed = base.value.to_owned();
+  if (!seed.has_value()) {
+    object_->load({});
+    object_->initialize();
+    seed = object_->encode().value.to_owned();
+  }
+  const EncodedAggregate value = add(base);
   seed_ = std::move(seed);
   write(entry, position, value, timestamp, flow);
   seed_.reset();
@@ -199,21 +221,19 @@ bool WindowAggregator::update_decoded(Entry* entry, Timestamp position, Timestam
 void WindowAggregator::merge_deferred(Entry* entry, Timestamp position,
                                       std::span<const AggregateObject* const> aggregates,
                                       Timestamp latest) {
-  const ByteView row_key = state::KeyValueStore::key(*entry);
-  EncodedAggregate row{state::KeyValueStore::value(*entry)};
-  if (!row.value.is_null()) {
-    row.states = states_of(row_key);
+  const ByteView key = state::KeyValueStore::key(*entry).substr(sizeof(Timestamp));
+  const EncodedAggregate stored = aggregate_of(*entry);
+  if (!stored.value.is_null()) {
     latest = std::max(latest, state::KeyValueStore::timestamp(*entry));
   }
-  merged_->load(row);
+  object_->load(stored);
   for (const AggregateObject* aggregate : aggregates) {
-    merged_->merge(row_key.substr(sizeof(Timestamp)), *aggregate);
+    object_->merge(key, *aggregate);
   }
-  row = encode_held(*merged_, {site_, rows(), row_key.substr(sizeof(Timestamp))});
-  use_states(row.states);
+  const EncodedAggregate merged = encode_held(*object_, {site_, rows(), key});
   bounds_.make_room();
   Flow flow;
-  write(entry, position, row.value, latest, flow);
+  write(entry, position, merged, latest, flow);
 }
 
 // An early flush is for results, and no result waits here.
@@ -232,8 +252,9 @@ void WindowAggregator::store_held() {
   site_.guard(flow, [this] { store_deferred(); });
 }
 
-void WindowAggregator::write(Entry* entry, Timestamp position, NullableBytes value,
+void WindowAggregator::write(Entry* entry, Timestamp position, const EncodedAggregate& aggregate,
                              Timestamp timestamp, Flow& flow) {
+  const NullableBytes value = aggregate.value;
   NullableBytes old_value;
   if (cache_.wants_old_value() && !state::KeyValueStore::value(*entry).is_null()) {
     old_value_.assign(state::KeyValueStore::value(*entry).view());
@@ -242,7 +263,7 @@ void WindowAggregator::write(Entry* entry, Timestamp position, NullableBytes val
   check(rows_.put(entry, value, value.is_null() ? flow.record.timestamp : timestamp));
   if (states_ != nullptr) [[unlikely]] {
     states_->put(state::KeyValueStore::key(*entry),
-                 value.is_null() ? NullableBytes() : NullableBytes(input_.types.states),
+                 value.is_null() ? NullableBytes() : NullableBytes(aggregate.states),
                  state::KeyValueStore::timestamp(*entry));
   }
   pending_from_ = std::min(pending_from_, position);

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "operators/calendar/window_shape.h"
 #include "operators/aggregate/decoded_rows.h"
+#include "operators/calendar/window_shape.h"
 #include "operators/task/node_clock.h"
 #include "operators/task/release_pauses.h"
 
@@ -37,7 +37,7 @@ struct WindowParts {
 
 // How records may be merged into their windows later; kNone if each must be added at once.
 inline Merging deferred_merging(const WindowParts& parts) {
-  return parts.input.objects == nullptr || !parts.slot.choices.shares_panes
+  return !parts.input.holds_objects || !parts.slot.choices.shares_panes
              ? Merging::kNone
              : parts.input.objects->traits.merging;
 }
@@ -84,14 +84,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
 
   // As in WindowTypes.
   std::int64_t weight() const { return input_.types.weight; }
-  NullableBytes add(NullableBytes aggregate) {
-    return input_.is_count ? add_count(aggregate, weight()) : input_.types.add(aggregate);
-  }
-  NullableBytes merge(NullableBytes aggregate, ByteView other, ByteView other_states = {}) {
-    input_.types.other_states = other_states;
-    return input_.is_count ? add_count(aggregate, count_of(other))
-                           : input_.types.merge(aggregate, other);
-  }
+  // The aggregate of the sessions, earliest first, and the current record. Valid until the next call.
+  EncodedAggregate merge_and_add(std::span<const EncodedAggregate> sessions);
   NullableBytes add_count(NullableBytes aggregate, std::int64_t records) {
     store_be(count_.data(), count_of(aggregate) + records);
     return ByteView(count_.data(), count_.size());
@@ -101,17 +95,18 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   ByteView states_of(ByteView row_key) {
     return states_ == nullptr ? ByteView() : states_->get(row_key);
   }
+  EncodedAggregate aggregate_of(const Entry& entry) {
+    const NullableBytes value = state::KeyValueStore::value(entry);
+    return {value, value.is_null() ? ByteView() : states_of(state::KeyValueStore::key(entry))};
+  }
   // The two stores delete expired rows separately, and a longer grace period can reach one that is
   // half deleted.
   bool has_lost_states(ByteView row_key, Timestamp position) {
     return states_ != nullptr && position < open_from_ && !states_->has(row_key);
   }
-  // Sets the states of the aggregate that is next passed to add(), merge(), update() or write().
-  // The first two leave those of their result.
-  void use_states(ByteView states) { input_.types.states = states; }
 
   // Adds the current record to `base` and writes the result. Null is the initial aggregate.
-  void update(Entry* entry, Timestamp position, NullableBytes base, Timestamp timestamp,
+  void update(Entry* entry, Timestamp position, const EncodedAggregate& base, Timestamp timestamp,
               Flow& flow);
   // Adds the current record to the row's object. Returns false if the row needs update() instead.
   bool update_decoded(Entry* entry, Timestamp position, Timestamp timestamp, Flow& flow);
@@ -119,8 +114,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   void merge_deferred(Entry* entry, Timestamp position,
                       std::span<const AggregateObject* const> aggregates, Timestamp latest);
   // Stores a window's aggregate and, with Emit::kOnUpdate, passes it on.
-  void write(Entry* entry, Timestamp position, NullableBytes value, Timestamp timestamp,
-             Flow& flow);
+  void write(Entry* entry, Timestamp position, const EncodedAggregate& aggregate,
+             Timestamp timestamp, Flow& flow);
   // Called for each closed window that the current record misses.
   void drop_late(const Flow& flow);
 
@@ -162,6 +157,14 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
     }
     return 0;
   }
+  EncodedAggregate add(const EncodedAggregate& base) {
+    if (input_.is_count) {
+      return {add_count(base.value, weight())};
+    }
+    object_->load(base);
+    object_->add();
+    return object_->encode();
+  }
   void store_held();
   bool forwards_delete(Timestamp position) const;
   void receive_raw(const RecordView& record, Flow& flow);
@@ -186,11 +189,11 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   StoreBounds& bounds_;
   NodeClock& clock_;
   std::optional<DecodedRows> decoded_;
-  std::unique_ptr<AggregateObject> merged_;
-  Timestamp next_close_ = 0;    // open_from_ does not change before this time
-  Timestamp pending_from_ = 0;  // no open or unemitted window has a lower position
-  Timestamp time_ = 0;          // the highest seen in this run
-  bool is_late_ = false;        // the current record was counted as late
+  std::unique_ptr<AggregateObject> object_;  // null in a top-N
+  Timestamp next_close_ = 0;                 // open_from_ does not change before this time
+  Timestamp pending_from_ = 0;               // no open or unemitted window has a lower position
+  Timestamp time_ = 0;                       // the highest seen in this run
+  bool is_late_ = false;                     // the current record was counted as late
   std::array<char, sizeof(std::int64_t)> count_{};
   std::optional<std::string> seed_;  // of the update in progress
   std::string old_value_;

@@ -32,9 +32,7 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
   if (options.shape->kind == WindowKind::kSliding) {
     input.takes_null_values = false;
   }
-  if (input.objects != nullptr && !may_hold_objects(slot, input.objects->traits)) {
-    input.objects = nullptr;
-  }
+  input.holds_objects = input.objects != nullptr && may_hold_objects(slot, input.objects->traits);
   takes_null_values_ = input.takes_null_values;
   counts_partials_ = options.counts_partials;
   has_final_results_ = options.emit == Emit::kOnClose || feeds_final_suppress(*slot.plan, slot.id);

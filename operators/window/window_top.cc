@@ -74,7 +74,7 @@ class WindowTop final : public AlignedAggregator {
     const std::uint32_t copies = counts_of(state::KeyValueStore::value(*row).view_or_empty()).first;
     std::array<char, kCountsSize> value{};
     store_counts({copies + 1, static_cast<std::uint32_t>(top_.score().size())}, value.data());
-    write(row, start, ByteView(value.data(), value.size()), flow.record.timestamp, flow);
+    write(row, start, {ByteView(value.data(), value.size())}, flow.record.timestamp, flow);
 
     Counts counts = counts_of(stored);
     counts.first += copies == 0 ? 1 : 0;
@@ -84,7 +84,7 @@ class WindowTop final : public AlignedAggregator {
       counts.second = 2 * counts.first;
     }
     store_counts(counts, head_.data());
-    write(head, start, ByteView(head_), flow.record.timestamp, flow);
+    write(head, start, {ByteView(head_)}, flow.record.timestamp, flow);
     return {};
   }
 

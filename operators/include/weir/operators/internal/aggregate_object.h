@@ -32,6 +32,10 @@ class AggregateObject {
  public:
   virtual ~AggregateObject() = default;
   virtual void load(const EncodedAggregate& stored) = 0;
+  // Without an aggregate, it gets the initial one if the node has that.
+  virtual void initialize() = 0;
+  // Merges a session that follows its own records.
+  virtual void absorb(const EncodedAggregate& session) = 0;
   // Adds the node's current record. Returns false if that deletes the aggregate.
   virtual bool add() = 0;
   // Requires: `later` is of the same node, and has a record. `key` is for errors.
@@ -75,6 +79,10 @@ class AggregateMakerOf : public AggregateMaker {
   std::unique_ptr<AggregateObject> make_aggregate() final {
     return std::unique_ptr<AggregateObject>(new Object(*this));
   }
+  // Requires: such a maker has made it.
+  static std::optional<A>& value_of(AggregateObject& object) {
+    return static_cast<Object&>(object).value();
+  }
 
  protected:
   explicit AggregateMakerOf(TaskContext& task) : decoding_task_(task) {
@@ -85,8 +93,12 @@ class AggregateMakerOf : public AggregateMaker {
               .object_bytes = sizeof(Object)};
   }
 
-  // Both may point `states` to new bytes, which are valid until the next call.
-  virtual void add_record(std::optional<A>& aggregate, ByteView& states) = 0;
+  // A node overrides those that it calls on its objects. They may point `states` to new bytes, which
+  // are valid until the next call.
+  virtual void initialize(std::optional<A>& /*aggregate*/) {}
+  virtual void add_record(std::optional<A>& /*aggregate*/, ByteView& /*states*/) {}
+  virtual void merge_session(std::optional<A>& /*aggregate*/, ByteView& /*states*/,
+                             std::optional<A>& /*later*/, ByteView /*later_states*/) {}
   virtual void merge_later(ByteView /*key*/, std::optional<A>& /*aggregate*/, ByteView& /*states*/,
                            const A& /*later*/, ByteView /*later_states*/) {}
 
@@ -97,13 +109,20 @@ class AggregateMakerOf : public AggregateMaker {
    public:
     explicit Object(AggregateMakerOf& maker) : maker_(maker) {}
 
+    std::optional<A>& value() { return value_; }
+
     void load(const EncodedAggregate& stored) override {
-      TaskContext& task = maker_.decoding_task_;
       value_.reset();
       set_states(stored.states);
-      if (!stored.value.is_null() && !decode_own<A>(stored.value, value_, task, "value in store")) {
-        throw_returned(task.status().error());
-      }
+      decode(stored.value, value_);
+    }
+    void initialize() override { maker_.initialize(value_); }
+    void absorb(const EncodedAggregate& session) override {
+      std::optional<A> later;
+      decode(session.value, later);
+      ByteView states = states_;
+      maker_.merge_session(value_, states, later, session.states);
+      set_states(states);
     }
     bool add() override {
       ByteView states = states_;
@@ -129,6 +148,12 @@ class AggregateMakerOf : public AggregateMaker {
     }
 
    private:
+    void decode(NullableBytes bytes, std::optional<A>& value) {
+      TaskContext& task = maker_.decoding_task_;
+      if (!bytes.is_null() && !decode_own<A>(bytes, value, task, "value in store")) {
+        throw_returned(task.status().error());
+      }
+    }
     void set_states(ByteView states) {
       if (!states.empty() || !states_.empty()) {
         states_.assign(states);

@@ -144,10 +144,6 @@ class ColumnsFactory final : public NodeFactory {
 template <class K, class In, class V, class Row, class ResultKey>
 class WindowColumnsFactory final : public WindowFactoryBase {
   using Key = PlainOf<K>;
-  struct State {
-    ColumnsAggregator<V, Row> aggregator;
-    WindowTypes* node = nullptr;
-  };
 
  public:
   WindowColumnsFactory(WindowOptions options, ColumnList<V, Row> columns)
@@ -155,30 +151,21 @@ class WindowColumnsFactory final : public WindowFactoryBase {
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     // Shared because std::function must be copyable.
-    const auto shared =
-        std::make_shared<State>(State{ColumnsAggregator<V, Row>(slot, wiring, columns_)});
-    const auto add = [shared](const Key& /*key*/, const In& value, std::optional<Row>&& row) {
-      WindowTypes& node = *shared->node;
-      shared->aggregator.add(node.row, plain_of(value), node.record_time, row, node.states);
-      return std::optional<Row>(std::move(row));
-    };
-    const auto merge = [shared](const Key& /*key*/, Row&& earlier, Row&& later) {
-      WindowTypes& node = *shared->node;
-      shared->aggregator.merge(node.row.key, earlier, node.states, later, node.other_states);
-      return std::optional<Row>(std::move(earlier));
+    const auto shared = std::make_shared<ColumnsAggregator<V, Row>>(slot, wiring, columns_);
+    const auto add = [shared](const AggregatedRow& where, const In& value, ExactTime time,
+                              std::optional<Row>& row, ByteView& states) {
+      shared->add(where, plain_of(value), time, row, states);
     };
     const auto merge_later = [shared](ByteView key, std::optional<Row>& row, ByteView& states,
                                       const Row& later, ByteView later_states) {
-      shared->aggregator.merge(key, *row, states, later, later_states);
+      shared->merge(key, *row, states, later, later_states);
     };
     auto node = make_node<WindowNode<K, In, Row, ResultKey>>(
         slot, wiring, options(),
-        AggregateFunctions<Key, Row>{.merge = merge,
-                                     .merge_later = merge_later,
+        AggregateFunctions<Key, Row>{.merge_later = merge_later,
                                      .merging = merging_of(columns_.summary),
                                      .has_growing_states = columns_.summary.has_quantiles},
-        Adder<Key, In, Row>{add, false});
-    shared->node = node.get();
+        Adder<Key, In, Row>{.takes_null_values = false, .add_to_columns = add});
     return wire<K, In>(slot, wiring, std::move(node));
   }
 

@@ -130,9 +130,6 @@ class WindowTopNode final : public WindowNodeBase, public Receiver<K, V> {
     }
   }
 
-  NullableBytes initial() override { return {}; }
-  NullableBytes add(NullableBytes /*aggregate*/) override { return {}; }
-  NullableBytes merge(NullableBytes /*aggregate*/, ByteView /*other*/) override { return {}; }
   void forward(const WindowResult& result, Flow& flow) override {
     forward_ranked<PlainOf<K>>(emitter_, result, site_.task, flow);
   }

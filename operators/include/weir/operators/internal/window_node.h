@@ -46,23 +46,15 @@ struct AggregatedRow {
   Timestamp timestamp = kNoTimestamp;
 };
 
-// What the window logic needs from the types. A returned aggregate is valid until the next call
-// and may be passed to it. All functions may throw.
+// What the window logic needs from the types, besides their aggregates.
 class WindowTypes {
  public:
   virtual ~WindowTypes() = default;
-  virtual NullableBytes initial() = 0;
-  // Adds the current record. A null aggregate is the initial one; a null result deletes.
-  virtual NullableBytes add(NullableBytes aggregate) = 0;
-  virtual NullableBytes merge(NullableBytes aggregate, ByteView other) = 0;
+  // May throw.
   virtual void forward(const WindowResult& result, Flow& flow) = 0;
 
   std::int64_t weight = 1;  // the number of records that the current one stands for in a count
-  AggregatedRow row;        // during add() and merge(); in sessions, only its key is set
-  ExactTime record_time;
-  // The RowStates of `aggregate` and `other`. add() and merge() replace the first.
-  ByteView states;
-  ByteView other_states;
+  AggregatedRow row;        // while a record is added; in sessions, only its key is set
 };
 
 class TopInput;
@@ -75,13 +67,14 @@ class WindowLogic : public Node, public RawReceiver {
 
 struct WindowInput {
   WindowTypes& types;
-  // A count does not call add() or merge(), and can receive raw records.
+  // A count is added to as bytes, and can receive raw records.
   bool is_count = false;
   bool takes_null_values = false;
   CheckBytes check_key = nullptr;
   CheckBytes check_value = nullptr;
   TopInput* top = nullptr;            // a top-N reads its records here, and only calls forward()
-  AggregateMaker* objects = nullptr;  // null if each update must be stored at once
+  AggregateMaker* objects = nullptr;  // null in a top-N
+  bool holds_objects = false;         // otherwise each update is stored at once
 };
 
 // The untyped part of WindowNode.
@@ -120,7 +113,7 @@ class WindowNodeBase : public Node, public WindowTypes {
 template <class Key, class A>
 struct AggregateFunctions {
   std::function<A()> initial = {};                                   // empty in a reduce
-  std::function<std::optional<A>(const Key&, A&&, A&&)> merge = {};  // of sessions
+  std::function<std::optional<A>(const Key&, A&&, A&&)> merge = {};  // of sessions, if not the next
   // As in AggregateMakerOf. Empty with Merging::kNone.
   std::function<void(ByteView, std::optional<A>&, ByteView&, const A&, ByteView)> merge_later = {};
   Merging merging = Merging::kNone;
@@ -130,9 +123,14 @@ struct AggregateFunctions {
 // The functions are type-erased, so that all aggregations of the same types share one node class.
 template <class Key, class V, class A>
 struct Adder {
-  // Empty in a count. The aggregate is absent only in a reduce.
+  bool is_count() const { return !add && !add_to_columns; }
+
+  // The aggregate is absent only in a reduce.
   std::function<std::optional<A>(const Key&, const V&, std::optional<A>&&)> add = {};
   bool takes_null_values = kIsOptional<V>;
+  // In place of `add`. The last argument is as in AggregateMakerOf.
+  std::function<void(const AggregatedRow&, const V&, ExactTime, std::optional<A>&, ByteView&)>
+      add_to_columns = {};
 };
 
 template <class T>
@@ -158,8 +156,8 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V>, public Ag
     this->traits.merging = functions_.merging;
     this->traits.can_grow |= functions_.has_growing_states;
     connect(slot, wiring, options,
-            {*this, !adder_.add, adder_.takes_null_values, check_bytes_of<K>(), check_bytes_of<V>(),
-             nullptr, this});
+            {*this, adder_.is_count(), adder_.takes_null_values, check_bytes_of<K>(),
+             check_bytes_of<V>(), nullptr, this});
   }
 
   Emitter<ResultKey, Change<A>>& emitter() { return emitter_; }
@@ -181,25 +179,12 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V>, public Ag
     key_ = &plain_of(*key);
     value_ = &value;
     row.key = key_bytes(flow);
-    record_time = flow.exact_time();
+    time_ = flow.exact_time();
     if (!logic_->process(row.key, flow) && late_records_ != nullptr) {
       write_typed_record(site_, *late_records_, key, value, flow);
     }
   }
 
-  NullableBytes initial() override { return encode(decode_or_initial({})); }
-  NullableBytes add(NullableBytes aggregate) override {
-    return encode(adder_.add(*key_, *value_, decode_or_initial(aggregate)));
-  }
-  NullableBytes merge(NullableBytes aggregate, ByteView other) override {
-    std::optional<A> left = decode_or_initial(aggregate);
-    std::optional<A> right = decode<A>(other);
-    if (!left.has_value()) {
-      states = other_states;
-      return encode(right);
-    }
-    return encode(functions_.merge(*key_, std::move(*left), std::move(*right)));
-  }
   void forward(const WindowResult& result, Flow& flow) override {
     if (emitter_.empty()) {
       return;
@@ -212,23 +197,37 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V>, public Ag
   }
 
  private:
-  void add_record(std::optional<A>& aggregate, ByteView& its_states) override {
+  void initialize(std::optional<A>& aggregate) override {
     if (!aggregate.has_value() && functions_.initial) {
       aggregate.emplace(functions_.initial());
     }
-    if constexpr (std::is_same_v<A, std::int64_t>) {
-      if (!adder_.add) {
-        *aggregate += weight;
-        return;
-      }
-    }
-    states = its_states;
-    replace_aggregate(aggregate, adder_.add(*key_, *value_, std::move(aggregate)));
-    its_states = std::exchange(states, {});
   }
-  void merge_later(ByteView key, std::optional<A>& aggregate, ByteView& its_states, const A& later,
+  void add_record(std::optional<A>& aggregate, ByteView& states) override {
+    initialize(aggregate);
+    if (adder_.add) {
+      replace_aggregate(aggregate, adder_.add(*key_, *value_, std::move(aggregate)));
+    } else if (adder_.add_to_columns) {
+      adder_.add_to_columns(row, *value_, time_, aggregate, states);
+    } else if constexpr (std::is_same_v<A, std::int64_t>) {
+      aggregate = aggregate.value_or(0) + weight;
+    }
+  }
+  void merge_session(std::optional<A>& aggregate, ByteView& states, std::optional<A>& later,
+                     ByteView later_states) override {
+    initialize(aggregate);
+    if (!aggregate.has_value() || !later.has_value()) {
+      replace_aggregate(aggregate, std::move(later));
+      states = later_states;
+    } else if (functions_.merge) {
+      replace_aggregate(aggregate,
+                        functions_.merge(*key_, std::move(*aggregate), std::move(*later)));
+    } else {
+      merge_later(row.key, aggregate, states, *later, later_states);
+    }
+  }
+  void merge_later(ByteView key, std::optional<A>& aggregate, ByteView& states, const A& later,
                    ByteView later_states) override {
-    functions_.merge_later(key, aggregate, its_states, later, later_states);
+    functions_.merge_later(key, aggregate, states, later, later_states);
   }
   ByteView key_bytes(const Flow& flow) {
     if (flow.has_key_bytes) {
@@ -246,22 +245,14 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V>, public Ag
     }
     return value;
   }
-  std::optional<A> decode_or_initial(NullableBytes bytes) {
-    return bytes.is_null() && functions_.initial ? std::optional<A>(functions_.initial())
-                                                 : decode<A>(bytes);
-  }
-  NullableBytes encode(const std::optional<A>& aggregate) {
-    scratch_.clear();
-    return append_bytes(aggregate, scratch_) ? NullableBytes(ByteView(scratch_)) : NullableBytes();
-  }
 
   AggregateFunctions<Key, A> functions_;
   Adder<Key, V, A> adder_;
   Emitter<ResultKey, Change<A>> emitter_;
   const Key* key_ = nullptr;  // of the current record
   const V* value_ = nullptr;
+  ExactTime time_;
   std::string key_scratch_;
-  std::string scratch_;
 };
 
 class WindowFactoryBase : public NodeFactory {
@@ -291,7 +282,9 @@ class WindowFactory final : public WindowFactoryBase {
     return wire<K, V>(slot, wiring, std::move(node), raw);
   }
   // Requires that WindowAggregator::receive_raw() follows Flow::is_value_checked.
-  bool only_counts() const override { return !adder_.add && !options().late_topic.has_value(); }
+  bool only_counts() const override {
+    return adder_.is_count() && !options().late_topic.has_value();
+  }
 
  private:
   AggregateFunctions<PlainOf<K>, A> functions_;
