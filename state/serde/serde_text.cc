@@ -200,6 +200,19 @@ const weir::internal::AvroFormat* avro_format(const TypeLayout& type) {
 }
 
 std::string render_json(const TypeLayout& type, ByteView bytes);
+
+// The callers of value_json() split a windowed key themselves, unless it is part of another value.
+std::string render_element(const TypeLayout& type, ByteView bytes) {
+  const bool is_session = type.is("session_windowed", 1);
+  const auto parts = is_session || type.is("windowed", 1)
+                         ? WindowedLayout{{}, is_session}.split(bytes)
+                         : std::nullopt;
+  if (!parts.has_value()) {
+    return render_json(type, bytes);
+  }
+  return fmt::format("[{},{}{}]", render_element(type.arguments[0], parts->key), parts->start,
+                     parts->end.has_value() ? fmt::format(",{}", *parts->end) : "");
+}
 Decoded render_member(const TypeLayout& type, MemberReader& in);
 
 // The members of a struct, or the elements of a list.
@@ -240,7 +253,7 @@ Decoded render_member(const TypeLayout& type, MemberReader& in) {
   if (!in.bytes(bytes)) {
     return std::nullopt;
   }
-  return render_json(type.is("serde", 1) ? type.arguments[0] : type, bytes);
+  return render_element(type.is("serde", 1) ? type.arguments[0] : type, bytes);
 }
 
 Decoded render_container(const TypeLayout& type, ByteView bytes) {
@@ -250,10 +263,10 @@ Decoded render_container(const TypeLayout& type, ByteView bytes) {
     if (!element.ok()) {
       return std::nullopt;
     }
-    items.push_back(
-        element->is_null()
-            ? "null"
-            : render_json(type.arguments[items.size() % type.arguments.size()], element->view()));
+    items.push_back(element->is_null()
+                        ? "null"
+                        : render_element(type.arguments[items.size() % type.arguments.size()],
+                                         element->view()));
   }
   if (items.size() % type.arguments.size() != 0) {
     return std::nullopt;

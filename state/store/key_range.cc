@@ -51,7 +51,7 @@ void KeyRange::resume_after(ByteView key) {
 
 KeyOrder key_order_of(std::string_view serde) {
   constexpr auto kSignedSerdes =
-      std::to_array<std::string_view>({"int8", "short", "integer", "long", "timestamp"});
+      std::to_array<std::string_view>({"int8", "short", "integer", "long", "timestamp", "decimal"});
   if (serde == "float" || serde == "double") {
     return KeyOrder::kFloat;
   }

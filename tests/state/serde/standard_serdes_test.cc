@@ -1,14 +1,18 @@
 #include <weir/state/aggregate_serde.h>
 #include <weir/state/json_serde.h>
+#include <weir/state/key_range.h>
 #include <weir/state/protobuf_serde.h>
 #include <weir/state/serde_text.h>
 #include <weir/state/topic_serde.h>
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/struct.pb.h>
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
+
+#include <sstream>
 
 namespace weir::standard_serdes_test {
 struct Sale {
@@ -17,6 +21,12 @@ struct Sale {
   friend bool operator==(const Sale&, const Sale&) = default;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Sale, item, price)
+
+struct Quote {
+  std::string item;
+  Decimal<2> price;
+};
+WEIR_JSON(Quote, item, price)
 }  // namespace weir::standard_serdes_test
 
 template <>
@@ -43,6 +53,46 @@ void expect_bytes(const T& value, const std::vector<unsigned char>& expected) {
   EXPECT_EQ(written(value), bytes);
   EXPECT_TRUE(Serde<T>::read(bytes).value() == value);
   EXPECT_FALSE(Serde<T>::read(bytes + "\x7f").ok());
+}
+
+TEST(StandardSerdes, WriteOtherContainersLikeVectorsSetsAndMaps) {
+  using Text = std::string;
+  expect_bytes(std::deque<Text>{"b", "a"}, {2, 'b', 2, 'a'});
+  expect_bytes(std::list<Text>{"b", "a"}, {2, 'b', 2, 'a'});
+  expect_bytes(std::multiset<Text>{"b", "a", "b"}, {2, 'a', 2, 'b', 2, 'b'});
+  expect_bytes(std::multimap<Text, Text>{{"a", "z"}, {"a", "y"}},
+               {5, 2, 'a', 2, 'z', 5, 2, 'a', 2, 'y'});
+  expect_bytes(std::unordered_set<Text>{"b", "c", "a"}, {2, 'a', 2, 'b', 2, 'c'});
+  expect_bytes(std::unordered_map<Text, bool>{{"b", false}, {"c", true}, {"a", true}},
+               {2, 'a', 2, 1, 2, 'b', 2, 0, 2, 'c', 2, 1});
+  EXPECT_EQ(layout_of<std::deque<Text>>(), layout_of<std::vector<Text>>());
+  EXPECT_FALSE(Serde<std::unordered_set<Text>>::read("\2a\2a").ok());
+}
+
+TEST(StandardSerdes, TreatADecimalAsANumber) {
+  const auto price = Decimal<2>::from_unscaled(-1050);
+  std::ostringstream stream;
+  stream << price;
+  EXPECT_EQ(stream.str(), "-10.50");
+  EXPECT_EQ(fmt::format("{0}|{0:8}|{0:<8}|", price), "-10.50|  -10.50|-10.50  |");
+  EXPECT_THROW(static_cast<void>(fmt::format(fmt::runtime("{:.1f}"), price)), fmt::format_error);
+  EXPECT_EQ((std::unordered_set<Decimal<2>>{price, -price, price}).size(), 2U);
+  EXPECT_EQ(state::key_order_of(Serde<Decimal<2>>::kName), state::KeyOrder::kSigned);
+}
+
+TEST(StandardSerdes, ConvertADescribedStructToAndFromADocument) {
+  const nlohmann::json document = Quote{"tea", Decimal<2>::from_unscaled(250)};
+  EXPECT_EQ(document.dump(), R"({"item":"tea","price":2.5})");
+  EXPECT_EQ(document.get<Quote>().price.unscaled(), 250);
+  EXPECT_THAT([] { nlohmann::json::object().get<Quote>(); },
+              ThrowsMessage<SerdeError>(HasSubstr("item")));
+}
+
+TEST(StandardSerdes, PrintAWindowedKeyInsideAnotherValue) {
+  const std::string key = "x" + written(std::int64_t{60'000});
+  EXPECT_EQ(
+      state::value_json("pair<windowed<string>,long>", written(std::pair(key, std::int64_t{1}))),
+      R"([["x",60000],1])");
 }
 
 TEST(StandardSerdes, WriteTheDocumentedBytes) {

@@ -59,10 +59,11 @@ concept ConvertedToJson = requires(nlohmann::json& document, const T& value) {
   nlohmann::adl_serializer<T>::to_json(document, value);
 };
 
-// A conversion that the program defines takes precedence.
+// A conversion that the program defines takes precedence. That of WEIR_JSON uses the description.
 template <class T>
-concept DescribedStruct =
-    boost::describe::has_describe_members<T>::value && !ConvertedFromJson<T> && !ConvertedToJson<T>;
+concept DescribedStruct = boost::describe::has_describe_members<T>::value && (requires {
+                            nlohmann::adl_serializer<T>::kUsesDescription;
+                          } || (!ConvertedFromJson<T> && !ConvertedToJson<T>));
 
 template <class T>
 inline constexpr bool kIsDuration = false;

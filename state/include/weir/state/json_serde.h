@@ -162,7 +162,36 @@ struct Serde<T> : JsonSerde<T> {};
 template <std::same_as<nlohmann::json> T>
 struct Serde<T> : JsonSerde<T> {};
 
+namespace internal {
+template <class T>
+concept HasJsonFunctions = requires(nlohmann::json& document, const T& value) {
+  nlohmann::to_json(document, value);
+} || requires(const nlohmann::json& document, T& value) { nlohmann::from_json(document, value); };
+}  // namespace internal
+
 }  // namespace weir
+
+/// @cond INTERNAL
+// Lets nlohmann::json convert a WEIR_JSON struct that has no functions for it.
+template <weir::internal::MarkedJson T>
+  requires(!weir::internal::HasJsonFunctions<T>)
+struct nlohmann::adl_serializer<T> {
+  static constexpr bool kUsesDescription = true;
+
+  static void to_json(nlohmann::json& document, const T& value) {
+    std::string text;
+    weir::JsonSerde<T>::write(value, text);
+    document = nlohmann::json::parse(text);
+  }
+  static void from_json(const nlohmann::json& document, T& value) {
+    weir::Result<T> read = weir::JsonSerde<T>::read(document.dump());
+    if (!read.ok()) {
+      weir::internal::throw_serde_error(std::string(read.error().message()));
+    }
+    value = *std::move(read);
+  }
+};
+/// @endcond
 
 /// Makes a struct JSON. Use it after the struct, in the same namespace, and list every member.
 ///

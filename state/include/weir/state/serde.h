@@ -4,10 +4,13 @@
 #include <weir/runtime/endian.h>
 #include <weir/runtime/result.h>
 
+#include <algorithm>
 #include <bit>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
+#include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -16,6 +19,8 @@
 #include <string_view>
 #include <tuple>
 #include <type_traits>
+#include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -42,8 +47,8 @@ struct DefaultSerde;
 /// @endcode
 ///
 /// Serdes are built in for `std::string`, Bytes, `bool`, integers, `float`, `double` and
-/// `system_clock` time points, and for `std::optional`, `vector`, `set`, `map`, `pair`, `tuple` and
-/// `variant` of types with a serde. Plain structs need `<weir/state/aggregate_serde.h>`, JSON needs
+/// `system_clock` time points, and for the standard containers, `std::optional`, `pair`, `tuple`
+/// and `variant` of types with a serde. Plain structs need `<weir/state/aggregate_serde.h>`, JSON needs
 /// `<weir/state/json_serde.h>`, and Protobuf needs `<weir/state/protobuf_serde.h>`. The byte
 /// layouts are in `docs/internals/formats/serde.md`.
 ///
@@ -251,7 +256,7 @@ constexpr bool require_serde() {
   } else {
     static_assert(kHasSerde,
                   "weir::Serde<T> is missing: use numbers, strings, time points, plain structs, or "
-                  "a std::optional, vector, set, map, pair, tuple or variant of those, or "
+                  "a standard container, optional, pair, tuple or variant of those, or "
                   "specialise weir::Serde<T>");
   }
   return true;
@@ -393,41 +398,70 @@ Result<T> read_element(ByteView& rest) {
   return read_nullable<T>(element);
 }
 
-template <Serdeable T>
-struct DefaultSerde<std::vector<T>> {
+// Containers of one kind have the same bytes and layout, so a program can change between them.
+template <class Sequence>
+struct SequenceSerde {
+  using T = typename Sequence::value_type;
   static constexpr std::string_view kName = "vector";
   static std::string type_layout() { return compose_layout(kName, {layout_of<T>()}); }
-  static void write(const std::vector<T>& values, std::string& out) {
+  static void write(const Sequence& values, std::string& out) {
     std::string scratch;
     for (auto&& value : values) {
       append_element_of<T>(value, out, scratch);
     }
   }
-  static Result<std::vector<T>> read(ByteView bytes) {
-    std::vector<T> values;
+  static Result<Sequence> read(ByteView bytes) {
+    Sequence values;
     while (!bytes.empty()) {
       WEIR_TRY_ASSIGN(T value, read_element<T>(bytes));
-      values.push_back(std::move(value));
+      if constexpr (requires { typename Sequence::key_type; }) {
+        values.insert(values.end(), std::move(value));
+      } else {
+        values.push_back(std::move(value));
+      }
     }
     return values;
   }
 };
 
-template <Serdeable T, class Compare>
-struct DefaultSerde<std::set<T, Compare>> {
-  static constexpr std::string_view kName = "set";
-  static std::string type_layout() { return compose_layout(kName, {layout_of<T>()}); }
-  static void write(const std::set<T, Compare>& values, std::string& out) {
-    std::string scratch;
-    for (const T& value : values) {
-      append_element_of(value, out, scratch);
+// Equal containers must have equal bytes, so the elements of a hashed one are sorted by theirs.
+template <class Container, class Append>
+void append_in_order(const Container& elements, std::string& out, Append append) {
+  if constexpr (requires { typename Container::hasher; }) {
+    std::vector<std::string> encoded;
+    encoded.reserve(elements.size());
+    for (const auto& element : elements) {
+      append(element, encoded.emplace_back());
+    }
+    std::sort(encoded.begin(), encoded.end());
+    for (const std::string& element : encoded) {
+      out += element;
+    }
+  } else {
+    for (const auto& element : elements) {
+      append(element, out);
     }
   }
-  static Result<std::set<T, Compare>> read(ByteView bytes) {
-    std::set<T, Compare> values;
+}
+
+template <class Set>
+struct SetSerde {
+  using T = typename Set::value_type;
+  static constexpr std::string_view kName = "set";
+  static std::string type_layout() { return compose_layout(kName, {layout_of<T>()}); }
+  static void write(const Set& values, std::string& out) {
+    std::string scratch;
+    append_in_order(values, out, [&scratch](const T& value, std::string& to) {
+      append_element_of(value, to, scratch);
+    });
+  }
+  static Result<Set> read(ByteView bytes) {
+    Set values;
     for (ByteView rest = bytes; !rest.empty();) {
       WEIR_TRY_ASSIGN(T value, read_element<T>(rest));
-      if (!values.insert(std::move(value)).second) {
+      const std::size_t size = values.size();
+      values.insert(values.end(), std::move(value));
+      if (values.size() == size) {
         return malformed_value(kName, bytes);
       }
     }
@@ -435,31 +469,72 @@ struct DefaultSerde<std::set<T, Compare>> {
   }
 };
 
-template <Serdeable K, Serdeable V, class Compare>
-struct DefaultSerde<std::map<K, V, Compare>> {
+template <class Map>
+struct MapSerde {
+  using K = typename Map::key_type;
+  using V = typename Map::mapped_type;
   static constexpr std::string_view kName = "map";
   static std::string type_layout() {
     return compose_layout(kName, {layout_of<K>(), layout_of<V>()});
   }
-  static void write(const std::map<K, V, Compare>& entries, std::string& out) {
+  static void write(const Map& entries, std::string& out) {
     std::string scratch;
-    for (const auto& [key, value] : entries) {
-      append_element_of(key, out, scratch);
-      append_element_of(value, out, scratch);
-    }
+    append_in_order(entries, out, [&scratch](const auto& entry, std::string& to) {
+      append_element_of(entry.first, to, scratch);
+      append_element_of(entry.second, to, scratch);
+    });
   }
-  static Result<std::map<K, V, Compare>> read(ByteView bytes) {
-    std::map<K, V, Compare> entries;
+  static Result<Map> read(ByteView bytes) {
+    Map entries;
     for (ByteView rest = bytes; !rest.empty();) {
       WEIR_TRY_ASSIGN(K key, read_element<K>(rest));
       WEIR_TRY_ASSIGN(V value, read_element<V>(rest));
-      if (!entries.emplace(std::move(key), std::move(value)).second) {
+      const std::size_t size = entries.size();
+      entries.emplace_hint(entries.end(), std::move(key), std::move(value));
+      if (entries.size() == size) {
         return malformed_value(kName, bytes);
       }
     }
     return entries;
   }
 };
+
+// The same as a vector of pairs. Entries with equal keys keep their order.
+template <class K, class V, class Compare>
+struct MultimapSerde {
+  using Multimap = std::multimap<K, V, Compare>;
+  using Entries = SequenceSerde<std::vector<std::pair<K, V>>>;
+  static constexpr std::string_view kName = Entries::kName;
+  static std::string type_layout() { return Entries::type_layout(); }
+  static void write(const Multimap& entries, std::string& out) {
+    Entries::write({entries.begin(), entries.end()}, out);
+  }
+  static Result<Multimap> read(ByteView bytes) {
+    WEIR_TRY_ASSIGN(const auto entries, Entries::read(bytes));
+    return Multimap(entries.begin(), entries.end());
+  }
+};
+
+template <Serdeable T>
+struct DefaultSerde<std::vector<T>> : SequenceSerde<std::vector<T>> {};
+template <Serdeable T>
+struct DefaultSerde<std::deque<T>> : SequenceSerde<std::deque<T>> {};
+template <Serdeable T>
+struct DefaultSerde<std::list<T>> : SequenceSerde<std::list<T>> {};
+template <Serdeable T, class Compare>
+struct DefaultSerde<std::multiset<T, Compare>> : SequenceSerde<std::multiset<T, Compare>> {};
+template <Serdeable K, Serdeable V, class Compare>
+struct DefaultSerde<std::multimap<K, V, Compare>> : MultimapSerde<K, V, Compare> {};
+template <Serdeable T, class Compare>
+struct DefaultSerde<std::set<T, Compare>> : SetSerde<std::set<T, Compare>> {};
+template <Serdeable T, class Hash, class Equal>
+struct DefaultSerde<std::unordered_set<T, Hash, Equal>>
+    : SetSerde<std::unordered_set<T, Hash, Equal>> {};
+template <Serdeable K, Serdeable V, class Compare>
+struct DefaultSerde<std::map<K, V, Compare>> : MapSerde<std::map<K, V, Compare>> {};
+template <Serdeable K, Serdeable V, class Hash, class Equal>
+struct DefaultSerde<std::unordered_map<K, V, Hash, Equal>>
+    : MapSerde<std::unordered_map<K, V, Hash, Equal>> {};
 
 template <Serdeable A, Serdeable B>
 struct DefaultSerde<std::pair<A, B>> {

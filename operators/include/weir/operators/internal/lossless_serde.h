@@ -40,7 +40,8 @@ constexpr bool is_lossless() {
            are_lossless(std::type_identity<typename Serde<T>::MemberReferences>());
   } else if constexpr (requires { Serde<T>::keeps_values(); }) {
     return HasFunctionsOf<T, typename Serde<T>::InPlaceSerde> && Serde<T>::keeps_values();
-  } else if constexpr (!Serdeable<T> || !HasFunctionsOf<T, DefaultSerde<T>>) {
+  } else if constexpr (!Serdeable<T> || !HasFunctionsOf<T, DefaultSerde<T>> ||
+                       requires { typename T::hasher; }) {  // its order would change
     return false;
   } else if constexpr (requires { typename T::mapped_type; }) {
     return are_lossless(std::type_identity<typename T::value_type>());
