@@ -223,6 +223,31 @@ MergedState merge_state(const StateColumn& column, ByteView& states, ByteView& o
   return merged;
 }
 
+// The state has the sum and the weight as of the last value. Both decay alike, so their quotient
+// does not change between values.
+std::optional<double> advance_ewma(const StateColumn& column, char* state,
+                                   std::optional<double> value, ExactTime time) {
+  constexpr std::size_t kTimeAt = 2 * sizeof(double);
+  auto [sum, weight] = read_moments<2>(column, {state, kTimeAt});
+  if (value.has_value()) {
+    require_finite(*value, column.name);
+    const double age =
+        (static_cast<double>(time.timestamp - load_be<Timestamp>(state + kTimeAt)) * 1e6) +
+        (time.nanos - load_be<std::int32_t>(state + kTimeAt + sizeof(Timestamp)));
+    const double decay = weight == 0 ? 0 : std::exp2(-age / column.fraction);
+    sum = (sum * decay) + *value;
+    weight = (weight * decay) + 1;
+    if (!std::isfinite(sum)) {
+      throw_column_overflow(column.name);
+    }
+    store_be(state, std::bit_cast<std::uint64_t>(sum));
+    store_be(state + sizeof(double), std::bit_cast<std::uint64_t>(weight));
+    store_be(state + kTimeAt, time.timestamp);
+    store_be(state + kTimeAt + sizeof(Timestamp), time.nanos);
+  }
+  return weight == 0 ? std::nullopt : std::optional(sum / weight);
+}
+
 void throw_column_overflow(const std::string& column) {
   refuse_column(column + " overflows; give it a wider type or a larger unit");
 }
@@ -261,6 +286,11 @@ std::string ColumnSummary::add_quantile(std::string_view column, double fraction
   const bool is_valid = fraction >= 0 && fraction <= 1;  // false for NaN
   has_invalid_quantile = has_invalid_quantile || !is_valid;
   return add(fmt::format("{} {}", column, fraction));
+}
+
+std::string ColumnSummary::add_ewma(std::chrono::nanoseconds half_life) {
+  has_invalid_half_life = has_invalid_half_life || half_life.count() <= 0;
+  return add(fmt::format("ewma {} ns", half_life.count()));
 }
 
 }  // namespace weir::internal

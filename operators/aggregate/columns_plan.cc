@@ -1,3 +1,5 @@
+#include "operators/aggregate/columns_plan.h"
+
 #include "operators/calendar/window_shape.h"
 #include "operators/plan/plan.h"
 
@@ -7,24 +9,6 @@
 
 namespace weir::internal {
 namespace {
-
-void check_columns(PlanBuilder& plan, std::string_view store, const ColumnSummary& columns) {
-  if (columns.text.empty()) {
-    plan.mistake(fmt::format("store '{}' has no columns: add at least one", store));
-  }
-  if (columns.repeats_member) {
-    plan.mistake(
-        fmt::format("store '{}': two counts set the same member: give each its own", store));
-  }
-  if (columns.has_invalid_quantile) {
-    plan.mistake(
-        fmt::format("store '{}': give each quantile a fraction from 0 to 1, such as 0.95", store));
-  }
-  if (columns.distinct_counts > ColumnSummary::kDistinctCountsMax) {
-    plan.mistake(fmt::format("store '{}' has {} distinct counts: use at most {}", store,
-                             columns.distinct_counts, ColumnSummary::kDistinctCountsMax));
-  }
-}
 
 void add_states_store(PlanBuilder& plan, NodeId node, StoreDeclaration rows) {
   const bool is_keyed_by_record = plan.plan().stores.back().is_keyed_by_record;
@@ -51,6 +35,27 @@ void add_distinct_store(PlanBuilder& plan, NodeId node, const StoreDeclaration& 
 
 }  // namespace
 
+void check_columns(PlanBuilder& plan, std::string_view store, const ColumnSummary& columns) {
+  if (columns.text.empty()) {
+    plan.mistake(fmt::format("store '{}' has no columns: add at least one", store));
+  }
+  if (columns.repeats_member) {
+    plan.mistake(
+        fmt::format("store '{}': two counts set the same member: give each its own", store));
+  }
+  if (columns.has_invalid_quantile) {
+    plan.mistake(
+        fmt::format("store '{}': give each quantile a fraction from 0 to 1, such as 0.95", store));
+  }
+  if (columns.has_invalid_half_life) {
+    plan.mistake(fmt::format("store '{}': give each ewma a positive half-life", store));
+  }
+  if (columns.distinct_counts > ColumnSummary::kDistinctCountsMax) {
+    plan.mistake(fmt::format("store '{}' has {} distinct counts: use at most {}", store,
+                             columns.distinct_counts, ColumnSummary::kDistinctCountsMax));
+  }
+}
+
 Merging merging_of(const ColumnSummary& columns) {
   if (columns.distinct_counts > 0) {
     return Merging::kNone;  // their values are stored for each row
@@ -72,6 +77,11 @@ Handle plan_columns(const GroupInput& input, StoreDeclaration store, const Colum
                     const WindowOptions* windows, FactoryPtr factory) {
   PlanBuilder& plan = *input.plan;
   check_columns(plan, store.name, columns);
+  if (columns.has_running) {
+    plan.mistake(fmt::format(
+        "store '{}' has previous() or ewma(), which have a value for each record: use rolling()",
+        store.name));
+  }
   if (windows != nullptr && columns.distinct_counts > 0) {
     require_aligned_windows(plan, *windows, store.name, "count_distinct()");
   }

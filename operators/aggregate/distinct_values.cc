@@ -1,5 +1,5 @@
-#include "operators/task/store_bounds.h"
 #include "operators/aggregate/distinct_value.h"
+#include "operators/task/store_bounds.h"
 
 #include <weir/operators/internal/column_nodes.h>
 #include <weir/state/timed_store.h>

@@ -56,14 +56,14 @@ class OverlapCheck {
         const auto [begins, ends] = middle_half(before);
         const auto [next_begins, next_ends] = middle_half(after);
         const std::int64_t gap = next_begins - ends;
-        if (after.front() - before.back() > gap_max_ms(node, late)) {
+        if (after.front() - before.back() > gap_max_ms(node, early, late)) {
           warnings.push_back(fmt::format(
               "the times of the inputs of '{}' do not overlap: {} ends at {}, and {} begins at {}; "
               "if one is reference data, read it with from(topic, weir::kLoadFirst), and otherwise "
               "take the times of both from the payload",
               node.name, topics_of(sides[early]), event_time_text(before.back()),
               topics_of(sides[late]), event_time_text(after.front())));
-        } else if (gap > std::max(gap_max_ms(node, late), kDistantMs) &&
+        } else if (gap > std::max(gap_max_ms(node, early, late), kDistantMs) &&
                    gap / 10 > std::max(ends - begins, next_ends - next_begins)) {
           warnings.push_back(fmt::format(
               "the times of the inputs of '{}' are far apart, except in a few records: the median "
@@ -94,10 +94,10 @@ class OverlapCheck {
     return sources;
   }
 
-  // The first input of a keyed function usually sets what the second reads. A windowed join reaches
+  // An input of a keyed function usually sets what later ones read. A windowed join reaches
   // as far as its stores.
-  std::int64_t gap_max_ms(const PlanNode& node, std::size_t late) const {
-    if (node.op == Operator::kKeyedFunction && late == 0) {
+  std::int64_t gap_max_ms(const PlanNode& node, std::size_t early, std::size_t late) const {
+    if (node.op == Operator::kKeyedFunction && late < early) {
       return 0;
     }
     const std::vector<std::string>& stores = plan_.nodes[node.parents[late]].read_stores;

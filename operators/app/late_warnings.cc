@@ -39,6 +39,11 @@ std::string late_warning(const LateSummary& late) {
           "late records set timers that were already due and fired at once; raise the grace period "
           "store={} records={} lateness_max_ms={}",
           late.source, late.records, late.lateness_max_ms);
+    case LateKind::kRolling:
+      return fmt::format(
+          "records that were older than the latest of their key were dropped by rolling; call "
+          "in_time_order() before it store={} records={} lateness_max_ms={}",
+          late.source, late.records, late.lateness_max_ms);
     case LateKind::kUnordered:
       break;
   }

@@ -25,11 +25,11 @@ bool reads_only(const Plan& plan, const std::string& topic) {
          });
 }
 
-// A store of timers is not keyed by record.
+// Only the keys of its timers and broadcasts do not begin with the key of a record.
 bool has_timers(const Plan& plan, const PlanNode& node) {
   return node.op == Operator::kKeyedFunction &&
          !std::ranges::all_of(node.stores, [&](const std::string& store) {
-           return plan.store(store).is_keyed_by_record;
+           return plan.store(store).is_keyed_by_record || plan.store(store).has_paired_keys;
          });
 }
 

@@ -47,7 +47,7 @@ class OperatorPlanner {
         node.choices = choose_for_reader(node.name, reader, {});
         node.choices.is_direct_call = true;
       } else if (node.op == Operator::kAggregate || node.op == Operator::kLimitedAggregate ||
-                 node.op == Operator::kWindow) {
+                 node.op == Operator::kWindow || node.has_keyed_state) {
         choose_for_aggregate(node);
       }
     }

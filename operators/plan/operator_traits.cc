@@ -76,6 +76,8 @@ Traits traits_of(Operator kind) {
       return make_traits(kCache, OrderUse::kIfStateful);
     case kDistinct:
       return make_traits(kInspects, OrderUse::kAlways, TimeUse::kMeasures);
+    case kRolling:
+      return make_traits(kEvents + kInspects, OrderUse::kAlways);
     case kAggregate:
       return make_traits(kEvents + kCache, OrderUse::kAlways);
     case kLimitedAggregate:

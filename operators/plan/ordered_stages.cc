@@ -76,8 +76,8 @@ NodeId insert_topic(Plan& plan, NodeId parent, NodeId child, const RepartitionTo
 void cut_branch(Plan& plan, const BranchCut& cut) {
   const PlanNode& child = plan.nodes[cut.child];
   const bool wins_ties = child.input.feeds_joined_table ||
-                         (child.op == Operator::kKeyedFunction && child.parents.size() > 1 &&
-                          child.parents.front() == cut.parent);
+                         (child.op == Operator::kKeyedFunction &&
+                          std::ranges::find(child.parents, cut.parent) + 1 != child.parents.end());
   const RepartitionFactories ends = *plan.nodes[cut.parent].crossing;
   const NodeId source = insert_topic(plan, cut.parent, cut.child,
                                      {.name = topic_beside(plan, cut.bypassed, "bypass"),

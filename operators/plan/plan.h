@@ -102,6 +102,7 @@ struct PlanNode {
   std::vector<std::string> stores;
   std::string warning;              // logged when the application starts
   bool follows_key_change = false;  // a processor with stores whose input was not repartitioned
+  bool has_keyed_state = false;  // its first store has one value for each key of a keyed function
   // How its results could cross a repartition topic; null if nothing has offered that.
   std::shared_ptr<const RepartitionFactories> crossing = {};
 

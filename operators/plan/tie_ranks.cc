@@ -36,8 +36,10 @@ std::map<std::string, Topics> predecessors_of_topics(const Plan& plan) {
   for (const PlanNode& node : plan.nodes) {
     if (node.op == Operator::kTableLookup) {
       add(node.join_inputs.back(), node.join_inputs.front());
-    } else if (node.op == Operator::kKeyedFunction && node.parents.size() > 1) {
-      add(node.parents.front(), node.parents.back());
+    } else if (node.op == Operator::kKeyedFunction) {
+      for (auto first = node.parents.begin(); first != node.parents.end(); ++first) {
+        std::for_each(first + 1, node.parents.end(), [&](NodeId later) { add(*first, later); });
+      }
     }
   }
   return earlier;

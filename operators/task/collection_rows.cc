@@ -3,6 +3,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 namespace weir::internal {
 namespace {
 
@@ -18,18 +21,16 @@ NullableBytes peek_row(const StoreBinding& binding, ByteView key) {
   return row.has_value() ? NullableBytes(row->value) : NullableBytes();
 }
 
-// One record may add or delete any number of elements.
 void write_row(const StoreBinding& binding, ByteView key, NullableBytes value) {
   if (binding.usable()) {
-    binding.core().make_room();
-    binding.check(binding.store()->put(key, value, binding.time()));
+    binding.core().write(*binding.store(), key, value);
   }
 }
 
 void fail_as_damaged(const StoreBinding& binding) {
   binding.core().fail(Error(
       Errc::kCorrupt,
-      fmt::format("store '{}' does not hold the rows of a list or map; a list store and its "
+      fmt::format("store '{}' does not hold the rows of a list or map; such a store and its "
                   "'-index' store must be renamed and reset together, and written by nothing else",
                   binding.store()->options().name)));
 }
@@ -139,6 +140,10 @@ NullableBytes MapRows::get(ByteView key, ByteView field) {
   return peek_row(rows_, row_key(key, field));
 }
 
+void MapRows::write(ByteView key, ByteView field, NullableBytes value) {
+  write_row(rows_, row_key(key, field), value);
+}
+
 bool MapRows::exchange(ByteView key, ByteView field, NullableBytes value) {
   const ByteView row = row_key(key, field);
   const bool existed = !peek_row(rows_, row).is_null();
@@ -175,9 +180,168 @@ void MapRows::for_each(ByteView key, const Visitor& visit) {
 
 void MapRows::clear(ByteView key) {
   for_each(key, [&](ByteView field, ByteView /*value*/) {
-    write_row(rows_, row_key(key, field), {});
+    write(key, field, {});
     return !rows_.core().site().task.failed();
   });
+}
+
+OrderedRows::OrderedRows(ProcessorCore& core, std::string_view name, TypeInfo entries, TypeInfo key)
+    : rows_(core, name, {type_info<Bytes>(), entries}, state::StoreKind::kKeyValue),
+      index_(core, list_index_name(name), {key, type_info<ExtentRow>()},
+             state::StoreKind::kKeyValue) {}
+
+bool OrderedRows::load_extent(ByteView key) {
+  extent_.size = 0;
+  const NullableBytes found = peek_row(index_, key);
+  if (found.is_null()) {
+    return false;
+  }
+  ByteView rest = found.view();
+  const Result<std::int64_t> size = read_element<std::int64_t>(rest);
+  const Result<NullableBytes> first = take_element(rest);
+  const Result<NullableBytes> last = take_element(rest);
+  if (!size.ok() || !first.ok() || !last.ok()) {
+    fail_as_damaged(index_);
+    return false;
+  }
+  extent_.size = *size;
+  extent_.first = first->view_or_empty();
+  extent_.last = last->view_or_empty();
+  return true;
+}
+
+void OrderedRows::store_extent(ByteView key) {
+  std::string& row = row_key_;
+  row.clear();
+  append_element_of(extent_.size, row, row);
+  append_element(ByteView(extent_.first), row);
+  append_element(ByteView(extent_.last), row);
+  write_row(index_, key, extent_.size == 0 ? NullableBytes() : ByteView(row));
+  ++changes_;
+}
+
+ByteView OrderedRows::row_key(ByteView key, ByteView place) {
+  row_key_.clear();
+  append_element(key, row_key_);
+  return row_key_.append(place);
+}
+
+std::size_t OrderedRows::size(ByteView key) {
+  load_extent(key);
+  return static_cast<std::size_t>(extent_.size);
+}
+
+NullableBytes OrderedRows::get(ByteView key, ByteView place) {
+  return peek_row(rows_, row_key(key, place));
+}
+
+NullableBytes OrderedRows::outermost(ByteView key, Direction from) {
+  if (!load_extent(key)) {
+    return {};
+  }
+  return get(key, from == Direction::kForward ? extent_.first : extent_.last);
+}
+
+bool OrderedRows::put(ByteView key, ByteView place, ByteView entry) {
+  const bool is_new = get(key, place).is_null();
+  write_row(rows_, row_key_, entry);
+  ++changes_;
+  if (is_new) {
+    const bool has_others = load_extent(key);
+    if (!has_others || place < extent_.first) {
+      extent_.first = place;
+    }
+    if (!has_others || place > extent_.last) {
+      extent_.last = place;
+    }
+    ++extent_.size;
+    store_extent(key);
+  }
+  return is_new;
+}
+
+bool OrderedRows::erase(ByteView key, ByteView place) {
+  if (get(key, place).is_null()) {
+    return false;
+  }
+  write_row(rows_, row_key_, {});
+  if (!load_extent(key)) {
+    fail_as_damaged(index_);
+    return true;
+  }
+  const bool is_first = place == extent_.first;
+  if (--extent_.size > 0 && (is_first || place == extent_.last)) {
+    const auto rest = open(range_of(key, is_first ? Direction::kForward : Direction::kBackward));
+    if (rest != nullptr && rest->valid()) {
+      (is_first ? extent_.first : extent_.last) = rest->key().substr(row_key(key, {}).size());
+    } else if (rest != nullptr) {
+      fail_as_damaged(rows_);
+    }
+  }
+  store_extent(key);
+  return true;
+}
+
+// Requires: load_extent(). Deleted rows stay in the store for a while, so a scan must not begin or
+// end among those outside the extent.
+state::KeyRange OrderedRows::range_of(ByteView key, Direction direction) {
+  state::KeyRange range{.from = std::string(row_key(key, extent_.first)),
+                        .reverse = direction == Direction::kBackward};
+  range.to = state::KeyRange::after(row_key(key, extent_.last));
+  return range;
+}
+
+std::unique_ptr<state::StoreIterator> OrderedRows::open(state::KeyRange range) {
+  if (!rows_.usable() || range.empty()) {
+    return nullptr;
+  }
+  auto opened = rows_.store()->scan_range(std::move(range));
+  return rows_.check(opened.status()) ? *std::move(opened) : nullptr;
+}
+
+// Whether an open scan sees a new row depends on the memory of the store, so a change ends it.
+void OrderedRows::scan(ByteView key, Direction direction, NullableBytes start,
+                       const std::function<bool(ByteView entry)>& visit) {
+  const bool is_forward = direction == Direction::kForward;
+  std::optional<std::string> bound;
+  if (!start.is_null()) {
+    const ByteView row = row_key(key, start.view());
+    bound = is_forward ? std::string(row) : state::KeyRange::after(row);
+  }
+  for (bool has_changed = true; has_changed && load_extent(key);) {
+    state::KeyRange range = range_of(key, direction);
+    if (bound.has_value() && is_forward) {
+      range.from = std::max(range.from, *bound);
+    } else if (bound.has_value()) {
+      range.to = std::min(range.to, bound);
+    }
+    const std::unique_ptr<state::StoreIterator> rows = open(std::move(range));
+    const std::uint64_t changes = changes_;
+    for (; rows != nullptr && rows->valid(); rows->next()) {
+      if (!visit(rows->value()) || rows_.core().site().task.failed()) {
+        return;
+      }
+      if (changes_ != changes) {
+        bound = is_forward ? state::KeyRange::after(rows->key()) : std::string(rows->key());
+        break;
+      }
+    }
+    has_changed = rows != nullptr && rows_.check(rows->status()) && changes_ != changes;
+  }
+}
+
+void OrderedRows::clear(ByteView key) {
+  if (!load_extent(key)) {
+    return;
+  }
+  const std::unique_ptr<state::StoreIterator> rows = open(range_of(key, Direction::kForward));
+  for (; rows != nullptr && rows->valid() && !rows_.core().site().task.failed(); rows->next()) {
+    write_row(rows_, rows->key(), {});
+  }
+  if (rows != nullptr && rows_.check(rows->status())) {
+    extent_.size = 0;
+    store_extent(key);
+  }
 }
 
 }  // namespace weir::internal

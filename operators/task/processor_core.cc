@@ -12,6 +12,18 @@
 
 namespace weir::internal {
 
+// The rows that one call of a function has overwritten, in order.
+class UndoLog {
+ public:
+  struct Row {
+    state::KeyValueStore* store = nullptr;
+    std::string key;
+    std::optional<std::string> value;
+    Timestamp timestamp = kNoTimestamp;
+  };
+  std::vector<Row> rows;
+};
+
 ProcessorCore::ProcessorCore(const NodeSlot& slot, Wiring& wiring)
     : site_{wiring.task(), slot.name},
       host_(wiring.processor_host()),
@@ -30,6 +42,43 @@ ProcessorCore::~ProcessorCore() = default;
 
 void ProcessorCore::make_room() {
   bounds_.make_room();
+}
+
+// One record may add or delete any number of elements.
+void ProcessorCore::write(state::KeyValueStore& store, ByteView key, NullableBytes value) {
+  using Store = state::KeyValueStore;
+  make_room();
+  const Result<Store::Entry*> entry = store.find_or_load(key, Store::hash(key));
+  if (entry.ok() && undo_ != nullptr) {
+    undo_->rows.push_back(
+        {&store, std::string(key), Store::value(**entry).to_owned(), Store::timestamp(**entry)});
+  }
+  if (Status done = entry.ok() ? store.put(*entry, value, stored_time()) : entry.status();
+      !done.ok()) {
+    fail(std::move(done).error(), FailureKind::kInfrastructure);
+  }
+}
+
+void ProcessorCore::prepare_undo() {
+  if (site_.task.response(ErrorStage::kProcessing) == ErrorResponse::kContinue) {
+    undo_ = std::make_unique<UndoLog>();
+  }
+}
+
+void ProcessorCore::forget_writes() {
+  undo_->rows.clear();
+}
+
+void ProcessorCore::undo_writes() {
+  for (; undo_ != nullptr && !undo_->rows.empty() && !site_.task.failed(); undo_->rows.pop_back()) {
+    const UndoLog::Row& row = undo_->rows.back();
+    Status done = row.value.has_value()
+                      ? row.store->put(row.key, ByteView(*row.value), row.timestamp)
+                      : row.store->put(row.key, {}, stored_time());
+    if (!done.ok()) {
+      fail(std::move(done).error(), FailureKind::kInfrastructure);
+    }
+  }
 }
 
 std::optional<std::size_t> ProcessorCore::open_timers(std::string_view name, TimerClock clock,

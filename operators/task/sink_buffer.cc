@@ -109,6 +109,17 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
   }
 }
 
+void SinkBuffer::add_to_all(ByteView record, const SinkMark& mark, const Flow& flow) {
+  for (std::int32_t partition = 0; partition < info_.partitions; ++partition) {
+    SinkMark copy = mark;
+    copy.begin = bytes_.size();
+    copy.key_end += copy.begin;
+    copy.partition = partition;
+    bytes_.append(record);
+    add(copy, flow.record.timestamp, {}, flow);
+  }
+}
+
 RecordRef SinkBuffer::record_of(const Entry& entry) const {
   const ByteView key(bytes_.data() + entry.begin, entry.key_size);
   const ByteView value(key.data() + key.size(), entry.value_size);

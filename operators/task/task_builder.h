@@ -60,7 +60,7 @@ class Task::Builder final : public Wiring, public TaskWiring {
     const Plan& plan = *task_.parts_.plan;
     for (const NodeId child : source.children) {
       const PlanNode& node = plan.nodes[child];
-      if (node.op == Operator::kKeyedFunction && node.stores.size() == 1 &&
+      if (node.has_keyed_state && node.stores.size() == 1 &&
           plan.store(node.stores.front()).is_keyed_by_record) {
         return &store(node.stores.front()).store();
       }

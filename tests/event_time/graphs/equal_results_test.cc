@@ -36,9 +36,10 @@ TEST(Graphs, GiveTheSerialResultsInAReplay) {
 // after the sessions that are joined with them. A millisecond is split between two writes.
 // Sessions with different starts end together. max_keys restarts among simultaneous keys.
 TEST(Graphs, GiveTheSerialResultsInRareCases) {
+  constexpr std::size_t kForms = 90;
   Checker checker(compare_with_reference);
   for (const std::uint64_t seed : {1079U, 1272U, 1588U, 869U, 1141U, 1648U}) {
-    checker.expect_to_pass(generate_graph(seed), draw_run(seed, Mode::kService));
+    checker.expect_to_pass(generate_graph(seed, kForms), draw_run(seed, Mode::kService));
   }
 }
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <span>
 
 namespace weir::test::graphs {
 namespace {
@@ -53,6 +54,12 @@ const std::vector<Node>& all_forms() {
     forms.push_back({.op = Op::kProcess, .size = 1});
     forms.push_back({.op = Op::kLanes, .size = 1});
     add_aggregation_forms(forms);
+    forms.push_back({.op = Op::kKeyed, .keying = Keying::kLargeState});
+    forms.push_back({.op = Op::kKeyed, .keying = Keying::kSideOutput});
+    forms.push_back({.op = Op::kConnect, .keying = Keying::kThreeInputs});
+    forms.push_back({.op = Op::kConnect, .keying = Keying::kBroadcast});
+    forms.push_back({.op = Op::kKeyed, .keying = Keying::kRolling});
+    forms.push_back({.op = Op::kKeyed, .keying = Keying::kRolling, .is_variant = true});
     return forms;
   }();
   return all;
@@ -77,7 +84,8 @@ std::vector<bool> input_kinds(Op op) {
 
 class Generator {
  public:
-  explicit Generator(std::uint64_t seed) : rng_(seed), graph_{seed, {}, {}} {}
+  Generator(std::uint64_t seed, std::size_t forms)
+      : forms_(std::span(all_forms()).first(forms)), rng_(seed), graph_{seed, {}, {}} {}
 
   Graph generate() && {
     unit_ = one_of<Millis>({1, 1, 1, 5, 1000, kHour});
@@ -87,7 +95,7 @@ class Generator {
     const std::size_t slots = 3 + rng_.below(kOperatorsMax - 2 - kFormsPerSeed);
     std::vector<std::optional<Node>> due(slots);
     for (std::size_t index = 0; index < kFormsPerSeed; ++index) {
-      due[index] = all_forms()[((graph_.seed * kFormsPerSeed) + index) % all_forms().size()];
+      due[index] = forms_[((graph_.seed * kFormsPerSeed) + index) % forms_.size()];
     }
     for (std::size_t index = slots - 1; index > 0; --index) {
       std::swap(due[index], due[rng_.below(index + 1)]);
@@ -185,7 +193,7 @@ class Generator {
     for (int attempt = 1;; ++attempt) {
       Node node = complete(form.value_or(
           rng_.chance(2, 5) ? Node{.op = kFrequentOps.at(rng_.below(kFrequentOps.size()))}
-                            : all_forms()[rng_.below(all_forms().size())]));
+                            : forms_[rng_.below(forms_.size())]));
       if (!draw_inputs(node)) {
         continue;
       }
@@ -193,6 +201,11 @@ class Generator {
       if (output.certainty == Certainty::kNothing && can_commute(node)) {
         graph_.nodes.pop_back();
         node.order = Order::kIsIrrelevant;
+        output = append(node);
+      }
+      if (output.certainty == Certainty::kNothing && node.keying == Keying::kRolling) {
+        graph_.nodes.pop_back();
+        node.op = Op::kInTimeOrder;  // so that it drops no record
         output = append(node);
       }
       const bool is_useful = output.certainty != Certainty::kNothing && output.events.size() > 1;
@@ -243,6 +256,8 @@ class Generator {
     }
     if (node.has_windows()) {
       draw_windows(node);
+    } else if (node.keying == Keying::kRolling) {
+      node.advance = node.is_variant ? rng_.between(1, 6) : duration();
     } else {
       draw_periods(node);
       draw_options(node);
@@ -323,6 +338,7 @@ class Generator {
     }
   }
 
+  std::span<const Node> forms_;
   Rng rng_;
   Graph graph_;
   Outputs outputs_;
@@ -336,7 +352,11 @@ std::uint64_t seeds_for_all_forms() {
 }
 
 Graph generate_graph(std::uint64_t seed) {
-  return Generator(seed).generate();
+  return generate_graph(seed, all_forms().size());
+}
+
+Graph generate_graph(std::uint64_t seed, std::size_t forms) {
+  return Generator(seed, forms).generate();
 }
 
 }  // namespace weir::test::graphs

@@ -38,6 +38,8 @@ std::string describe_node(const Node& node) {
                      node.op == Op::kMaxKeys || node.op == Op::kRegroup;
   add(node.by != By::kKey, word_at("by_key by_user by_shop", node.by));
   add(node.join != Join::kInner, word_at("inner left outer", node.join));
+  add(node.keying != Keying::kPlain,
+      word_at("plain large_state side_output three_inputs broadcast rolling", node.keying));
   add(node.pre_aggregates, "pre_aggregate");
   add(node.has_windows(),
       word_at("tumbling hopping calendar unlimited sliding session", node.window));

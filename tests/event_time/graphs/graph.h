@@ -80,6 +80,8 @@ enum class By { kKey, kUser, kShop };
 enum class Fold { kCount, kReduce, kAggregate, kCountDistinct };
 enum class Join { kInner, kLeft, kOuter };
 enum class Window { kTumbling, kHopping, kCalendar, kUnlimited, kSliding, kSession };
+// What a keyed function uses. Only the last two change its results.
+enum class Keying { kPlain, kLargeState, kSideOutput, kThreeInputs, kBroadcast, kRolling };
 enum class Emission { kOnClose, kAtWindowEnd, kSuppressed, kEveryUpdate, kCached };
 
 struct Node {
@@ -91,13 +93,14 @@ struct Node {
   Join join = Join::kInner;
   Window window = Window::kTumbling;
   Emission emission = Emission::kOnClose;
+  Keying keying = Keying::kPlain;
   bool pre_aggregates = false;
   // The other form of the operator: a store for a derived table, tombstones for kToTable, an id for
-  // kDistinct, timers that are cancelled, a merge function, a topic for late records, or
-  // a number of partitions.
+  // kDistinct, timers that are cancelled, a merge function, a topic for late records, a
+  // number of partitions, or a frame of records.
   bool is_variant = false;
   Millis size = 0;     // also a gap, a limit, a number of keys or ranks, or a join's `before`
-  Millis advance = 0;  // also a join's `after`
+  Millis advance = 0;  // also a join's `after`, or a frame
   Millis grace = 0;
   Millis ttl = 0;  // if positive, the table's rows expire
   Number salt = 0;

@@ -90,6 +90,8 @@ class ProgramBuilder {
   Rows processor();
   Rows lanes();
   Rows keyed_function();
+  Rows keyed_function_with_parts();
+  Rows rolling(const GroupedRows& input);
 
   // program_joins.cc
   Rows stream_join();

@@ -1,6 +1,10 @@
 #include "tests/event_time/graphs/program_builder.h"
 
+#include <weir/state/aggregate_serde.h>
+
 #include <memory>
+#include <utility>
+#include <vector>
 
 namespace weir::test::graphs {
 namespace {
@@ -64,14 +68,18 @@ struct FoldByKey {
   Millis timer_after = 0;
   bool cancels_timers = false;
 
-  void operator()(const RowRecord& record, KeyedRows::Context& key) const {
-    key.state() = mix(key.state().value_or(0), record.value.n + salt);
+  template <class Context>
+  void set_timers(const RowRecord& record, Context& key) const {
     if (cancels_timers) {
       key.cancel_timers();
     }
     if (timer_after > 0) {
       key.set_timer(record.timestamp + timer_after);
     }
+  }
+  void operator()(const RowRecord& record, KeyedRows::Context& key) const {
+    key.state() = mix(key.state().value_or(0), record.value.n + salt);
+    set_timers(record, key);
     key.forward({record.key, row_of(*key.state())});
   }
 };
@@ -80,6 +88,59 @@ struct ReportAndReset {
   void operator()(const Text& name, Timestamp time, KeyedRows::Context& key) const {
     key.forward({name, row_of(mix(key.state().value_or(0), time))});
     key.state().reset();
+  }
+};
+
+// The same results as FoldByKey and ReportAndReset, from a history that it keeps three times.
+struct FoldHistory {
+  using History = std::vector<Number>;
+  using Context = KeyedContext<Text, Row, History>;
+
+  FoldByKey plain;
+  ListState<Number> list;
+  MapState<Number, Number> map;  // by the negative position
+
+  Number last(Context& key) const {
+    const Number state = key.state().has_value() ? key.state()->back() : 0;
+    const bool agree = key.store(list).get(key.store(list).size() - 1).value_or(0) == state &&
+                       key.store(map).first().value_or(std::pair(0, 0)).second == state;
+    return agree ? state : -1;
+  }
+  void operator()(const RowRecord& record, Context& key) const {
+    const Number state = mix(last(key), record.value.n + plain.salt);
+    key.state_or_default().push_back(state);
+    key.store(map).put(-static_cast<Number>(key.store(list).push_back(state)), state);
+    plain.set_timers(record, key);
+    key.forward(row_of(state));
+  }
+  void operator()(const Text& /*name*/, Timestamp time, Context& key) const {
+    key.forward(row_of(mix(last(key), time)));
+    key.state().reset();
+    key.store(list).clear();
+    key.store(map).for_each([&](Number field, Number /*value*/) { key.store(map).erase(field); });
+  }
+};
+
+// Like FoldByKey and ReportAndReset. The results of half the keys go to a side output.
+struct FoldAside {
+  static constexpr SideOutput<Text, Number> kAside{"aside"};
+
+  FoldByKey plain;
+
+  static void forward(const Text& name, Number result, KeyedRows::Context& key) {
+    if (name.back() % 2 == 0) {
+      key.forward(kAside, {name, result});
+    } else {
+      key.forward(row_of(result));
+    }
+  }
+  void operator()(const RowRecord& record, KeyedRows::Context& key) const {
+    key.state() = mix(key.state().value_or(0), record.value.n + plain.salt);
+    plain.set_timers(record, key);
+    forward(record.key, key.state_or_default(), key);
+  }
+  void operator()(const Text& name, Timestamp time, KeyedRows::Context& key) const {
+    forward(name, mix(std::exchange(key.state(), std::nullopt).value_or(0), time), key);
   }
 };
 
@@ -130,7 +191,62 @@ Rows ProgramBuilder::lanes() {
                                      : stream().in_lanes(handle, handler));
 }
 
+Rows ProgramBuilder::rolling(const GroupedRows& input) {
+  const Last frame = node().is_variant ? Last::records(node().advance)
+                                       : Last{std::chrono::milliseconds(node().advance)};
+  return use("GroupedStream::rolling", input.rolling(name(), frame,
+                                                     Columns<Row, Frame>()
+                                                         .count(&Frame::records)
+                                                         .sum(&Frame::sum, &Row::n)
+                                                         .max(&Frame::max, &Row::n)
+                                                         .earliest(&Frame::earliest, &Row::n)
+                                                         .previous(&Frame::previous, &Row::n)))
+      .map([](const Text& key, const Frame& row) { return std::pair(key, row_of_frame(row)); });
+}
+
+Rows ProgramBuilder::keyed_function_with_parts() {
+  const FoldByKey first{node().salt, node().size, node().is_variant};
+  const KeyedRows keyed{.name = name(), .grace = grace()};
+  // Passes the timer function only if there are timers.
+  const auto process = [this](const auto& inputs, auto handle, auto on_timer, auto... arguments) {
+    return node().size > 0 ? inputs.process(handle, arguments..., on_timer)
+                           : inputs.process(handle, arguments...);
+  };
+  if (node().keying == Keying::kLargeState) {
+    const FoldHistory fold{first, {name("-list")}, {name("-map")}};
+    const Keyed<Text, Row, FoldHistory::History> handle{.name = name(), .grace = grace()};
+    return process(grouped(), handle, fold, fold, fold.list, fold.map);
+  }
+  if (node().keying == Keying::kSideOutput) {
+    const auto [main, aside] =
+        process(grouped(), keyed, FoldAside{first}, FoldAside{first}, FoldAside::kAside);
+    return main.merge(aside.map_values(CountAsRow()));
+  }
+  const Rows second = node().by == By::kKey ? stream(1) : stream(1).select_key(member());
+  if (node().keying == Keying::kThreeInputs) {
+    const auto is_even = [](const Text& key, const Row& /*row*/) { return key.back() % 2 == 0; };
+    const FoldByKey others{0, node().size, node().is_variant};
+    return process(grouped().connect(second.filter(is_even).group_by_key(),
+                                     second.filter_not(is_even).group_by_key()),
+                   keyed, ReportAndReset(), first, others, others);
+  }
+  const BroadcastState<Text, Number> table{name("-rules")};
+  const auto rules = second.map_values(
+      [](const Row& row) { return passes(row, 0) ? std::optional(row.n) : std::nullopt; });
+  const auto apply = [first, table](RowRecord record, KeyedRows::Context& key) {
+    for (const auto& [rule, number] : key.store(table)) {
+      record.value.n = mix(record.value.n, number);
+    }
+    first(record, key);
+  };
+  return process(grouped(), keyed, ReportAndReset(), apply,
+                 use("Stream::broadcast", rules.broadcast(table)));
+}
+
 Rows ProgramBuilder::keyed_function() {
+  if (node().keying != Keying::kPlain && node().keying != Keying::kRolling) {
+    return keyed_function_with_parts();
+  }
   const FoldByKey first{node().salt, node().size, node().is_variant};
   const bool has_timers = node().size > 0;
   const KeyedRows keyed{.name = name(), .grace = has_timers ? grace() : kNoGrace};
@@ -144,6 +260,9 @@ Rows ProgramBuilder::keyed_function() {
   }
   if (node().op == Op::kInTimeOrder) {
     input = use("GroupedStream::in_time_order", input.in_time_order(name("-order"), grace()));
+  }
+  if (node().keying == Keying::kRolling) {
+    return rolling(input);
   }
   return use("GroupedStream::process", has_timers ? input.process(keyed, first, ReportAndReset())
                                                   : input.process(keyed, first));

@@ -1,6 +1,7 @@
 #include "tests/event_time/graphs/reference_steps.h"
 
 #include <algorithm>
+#include <numeric>
 #include <set>
 #include <utility>
 
@@ -114,6 +115,71 @@ class KeyedFunction {
   bool is_certain_ = true;
 };
 
+auto exact_time(const Event& event) {
+  return std::pair(event.time, event.micros);
+}
+
+// The result for `events[last]`, from the events of its key.
+Row rolled(const Node& node, const Events& events, std::size_t last) {
+  const auto micros = [](const Event& event) { return (1000 * event.time) + event.micros; };
+  std::vector<Number> frame;
+  for (std::size_t i = 0; i <= last; ++i) {
+    if (node.is_variant ? static_cast<Millis>(last - i) < node.advance
+                        : micros(events[last]) - micros(events[i]) < 1000 * node.advance) {
+      frame.push_back(events[i].value->n);
+    }
+  }
+  return row_of_frame(
+      {.records = std::ssize(frame),
+       .sum = std::accumulate(frame.begin(), frame.end(), Number{0}),
+       .max = std::ranges::max(frame),
+       .earliest = frame.front(),
+       .previous = last == 0 ? std::nullopt : std::optional(events[last - 1].value->n)});
+}
+
+// It is uncertain if a record could be late.
+Output roll_frames(const Step& step) {
+  Output output;
+  std::map<std::string, Events> keys;
+  for (const Event& event : step.events) {
+    Events& events = keys[event.key];
+    if (event.micros == Event::kUnknownMicros ||
+        (!events.empty() && exact_time(event) < exact_time(events.back()))) {
+      output.certainty = Certainty::kNothing;
+    }
+    events.push_back(event);
+    output.events.emplace_back(event).value = rolled(step.node, events, events.size() - 1);
+  }
+  output.certainty = has_tie_within_key(step.events) ? Certainty::kNothing : output.certainty;
+  return output;
+}
+
+// Takes the second input out of the events, and adds its current values to those of the first.
+// Returns whether their order is certain.
+bool apply_broadcast(Events& events) {
+  bool is_certain = true;
+  std::map<std::string, Number> rules;
+  Events records;
+  for (const Event& event : events) {
+    if (!event.is_second) {
+      Row& row = records.emplace_back(event).value.value();
+      for (const auto& [name, number] : rules) {
+        row.n = mix(row.n, number);
+      }
+      continue;
+    }
+    is_certain = is_certain && std::ranges::none_of(events, [&](const Event& other) {
+                   return are_tied(event, other) && (!other.is_second || other.key == event.key);
+                 });
+    rules[event.key] = event.value->n;
+    if (!passes(*event.value, 0)) {
+      rules.erase(event.key);
+    }
+  }
+  events = std::move(records);
+  return is_certain;
+}
+
 }  // namespace
 
 Output transform_records(const Step& step) {
@@ -150,21 +216,27 @@ Output drop_duplicates(const Step& step) {
 }
 
 Output call_keyed_function(const Step& step) {
+  if (step.node.keying == Keying::kRolling) {
+    return roll_frames(step);
+  }
   std::map<std::string, KeyedFunction> keys;
   Output output;
-  for (const Event& event : step.events) {
+  Events events = step.events;
+  if (step.node.keying == Keying::kBroadcast && !apply_broadcast(events)) {
+    output.certainty = Certainty::kNothing;
+  }
+  for (const Event& event : events) {
     keys.try_emplace(event.key, step, event.key, output.events).first->second.receive(event);
   }
   for (auto& [key, function] : keys) {
     function.finish();
     output.certainty = function.is_certain() ? output.certainty : Certainty::kNothing;
   }
-  output.certainty = has_tie_within_key(step.events) ? Certainty::kNothing : output.certainty;
+  output.certainty = has_tie_within_key(events) ? Certainty::kNothing : output.certainty;
   return output;
 }
 
 Output order_by_time(const Step& step) {
-  const auto exact_time = [](const Event& event) { return std::pair(event.time, event.micros); };
   Output output;
   for (auto& [key, events] : by_key(step.events)) {
     std::ranges::stable_sort(events, {}, exact_time);
@@ -178,7 +250,11 @@ Output order_by_time(const Step& step) {
       }
       state = mix(state, event.value->n + step.node.salt);
       const Millis rounded_up = event.time + (event.micros > 0 ? 1 : 0);
-      Event result = step.released(key, row_of(state), rounded_up + step.node.grace);
+      const Row row =
+          step.node.keying == Keying::kRolling
+              ? rolled(step.node, events, static_cast<std::size_t>(&event - events.data()))
+              : row_of(state);
+      Event result = step.released(key, row, rounded_up + step.node.grace);
       result.moment = std::max(result.moment, event.moment);
       result.lineage = {std::to_string(1000 + (event.micros > 0 ? event.micros : 1000)), key};
       result.time = event.time;

@@ -94,6 +94,11 @@ std::vector<Row> global_rows() {
   return {row_of(0), row_of(kUsers)};
 }
 
+Row row_of_frame(const Frame& frame) {
+  return row_of(mix(mix(mix(frame.records, frame.sum), mix(frame.max, frame.earliest)),
+                    frame.previous.value_or(1)));
+}
+
 Row reduced(const Row& earlier, const Row& later, Order order) {
   return row_of(order == Order::kMatters ? mix(earlier.n, later.n)
                                          : (earlier.n + later.n) % kModulus);

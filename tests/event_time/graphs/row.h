@@ -51,6 +51,16 @@ Row deleted_row();
 // The global table lacks one shop.
 std::vector<Row> global_rows();
 
+// The columns of a rolling frame.
+struct Frame {
+  Number records = 0;
+  Number sum = 0;
+  Number max = 0;
+  Number earliest = 0;
+  std::optional<Number> previous = {};
+};
+Row row_of_frame(const Frame& frame);
+
 enum class Order { kMatters, kIsIrrelevant };
 
 Row reduced(const Row& earlier, const Row& later, Order order);

@@ -4,6 +4,7 @@
 #include <weir/operators/internal/column_values.h>
 #include <weir/operators/internal/projection.h>
 #include <weir/operators/internal/usage.h>
+#include <weir/operators/last.h>
 
 #include <cstdint>
 #include <functional>
@@ -185,6 +186,51 @@ class Columns {
                         fraction);
   }
 
+  /// Adds the value of the key's previous record that had one, whatever the frame. The member is a
+  /// `std::optional`, which is empty at first. Only `GroupedStream::rolling()` accepts it.
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns previous(T Owner::* member, F value_of) const {
+    static_assert(internal::kIsOptional<T>,
+                  "the first record has no previous value: make the member a std::optional");
+    static_assert(require_same_values<T, F>());
+    Columns added = *this;
+    added.list_.add_member(member);
+    added.list_.running.push_back(
+        [member, value_of = std::move(value_of), column = added.list_.summary.add("previous"),
+         at = added.list_.reserve_running(1)](const V& value, const RunningStep& step) mutable {
+          Row& carried = step.carried.has_value() ? *step.carried : step.carried.emplace();
+          step.result.*member = step.bytes[at] != 0 ? carried.*member : T();
+          if (const auto& x = internal::project(value_of, value); !internal::is_missing(x)) {
+            internal::set_column(carried.*member, x, column);
+            step.bytes[at] = 1;
+          }
+        });
+    return added;
+  }
+  /// Adds the mean of all values of the key so far, whatever the frame, in which the weight of a
+  /// value halves with each `half_life` of its age. The member is a `double`. Only
+  /// `GroupedStream::rolling()` accepts it.
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns ewma(T Owner::* member, F value_of, HalfLife half_life) const {
+    static_assert(require_optional<T, F>() && require_numbers<T, F>());
+    Columns added = *this;
+    added.list_.add_member(member);
+    const internal::StateColumn column{.fraction = static_cast<double>(half_life.period.count()),
+                                       .name = added.list_.summary.add_ewma(half_life.period)};
+    added.list_.running.push_back([member, column, value_of = std::move(value_of),
+                                   at = added.list_.reserve_running(internal::kEwmaBytes)](
+                                      const V& value, const RunningStep& step) mutable {
+      const auto& x = internal::project(value_of, value);
+      const std::optional<double> sample =
+          internal::is_missing(x) ? std::nullopt
+                                  : std::optional(static_cast<double>(internal::present(x)));
+      internal::set_column(step.result.*member,
+                           internal::advance_ewma(column, step.bytes + at, sample, step.time),
+                           column.name);
+    });
+    return added;
+  }
+
   ///@{
   /// Adds the same column for the records that pass the filter; `value_of` is not called for the
   /// others. The member must be a `std::optional`, except that of a sum.
@@ -237,6 +283,8 @@ class Columns {
   WEIR_USAGE(max, "max(&Row::member, f[, filter]): " WEIR_COLUMN);
   WEIR_USAGE(earliest, "earliest(&Row::member, f[, filter]): " WEIR_COLUMN);
   WEIR_USAGE(latest, "latest(&Row::member, f[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(previous, "previous(&Row::member, f): " WEIR_COLUMN);
+  WEIR_USAGE(ewma, "ewma(&Row::member, f, HalfLife{period}): " WEIR_COLUMN);
   WEIR_USAGE(mean, "mean(&Row::member, f[, weight][, filter]): " WEIR_COLUMN);
   WEIR_USAGE(stddev, "stddev(&Row::member, f[, filter]): " WEIR_COLUMN);
   WEIR_USAGE(quantile, "quantile(&Row::member, f, fraction[, filter]): " WEIR_COLUMN);
@@ -254,6 +302,7 @@ class Columns {
 
  private:
   using Statistic = internal::Statistic;
+  using RunningStep = typename List::RunningStep;
   using Sample = std::optional<internal::ColumnSample>;
   template <class Member>
   using TypeOf = typename internal::MemberOf<Member>::Type;
@@ -265,6 +314,25 @@ class Columns {
   static constexpr bool require_optional() {
     static_assert(internal::kIsOptional<T> || !internal::kIsOptional<internal::Projected<F, V>>,
                   "all values of a row can be missing: make the member a std::optional too");
+    return true;
+  }
+
+  template <class T, class F>
+  static constexpr bool require_same_values() {
+    using Value = internal::PlainOf<internal::Projected<F, V>>;
+    static_assert(!internal::Narrows<internal::PlainOf<T>, Value> &&
+                      !internal::Rounds<internal::PlainOf<T>, Value>,
+                  "the member cannot hold every value: give it the type of the values");
+    return true;
+  }
+  template <class T, class... Functions>
+  static constexpr bool require_numbers() {
+    static_assert(std::is_floating_point_v<internal::PlainOf<T>>,
+                  "the result can have a fraction: make the member a double");
+    static_assert(
+        (std::is_constructible_v<double, internal::PlainOf<internal::Projected<Functions, V>>> &&
+         ...),
+        "this column needs numbers; for a duration, return its count()");
     return true;
   }
 
@@ -359,10 +427,7 @@ class Columns {
   Columns add_by_time(std::string_view name, Statistic statistic, T Owner::* member,
                       F value_of) const {
     static_assert(require_optional<T, F>());
-    using Value = internal::PlainOf<internal::Projected<F, V>>;
-    static_assert(!internal::Narrows<internal::PlainOf<T>, Value> &&
-                      !internal::Rounds<internal::PlainOf<T>, Value>,
-                  "the member cannot hold every value: give it the type of the values");
+    static_assert(require_same_values<T, F>());
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
     added.list_.add_member(member);
@@ -383,11 +448,7 @@ class Columns {
 
   template <class T, class Owner, class F, class W>
   void add_statistic(internal::StateColumn column, T Owner::* member, F value_of, W weight_of) {
-    static_assert(std::is_floating_point_v<internal::PlainOf<T>>,
-                  "the result can have a fraction: make the member a double");
-    static_assert(std::is_constructible_v<double, internal::PlainOf<internal::Projected<F, V>>> &&
-                      std::is_constructible_v<double, internal::PlainOf<internal::Projected<W, V>>>,
-                  "this column needs numbers; for a duration, return its count()");
+    static_assert(require_numbers<T, F, W>());
     list_.add_member(member);
     list_.add_stateful(
         {std::move(column),

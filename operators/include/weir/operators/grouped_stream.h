@@ -9,6 +9,7 @@
 #include <weir/operators/internal/lossless_serde.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
+#include <weir/operators/internal/rolling.h>
 #include <weir/operators/internal/sink_nodes.h>
 #include <weir/operators/internal/time_order.h>
 #include <weir/operators/internal/usage.h>
@@ -134,24 +135,44 @@ class GroupedStream : public NamedAggregations<GroupedStream<K, V>, internal::Pl
                                                {history.count(), grace.period.count()});
   }
 
-  /// Adds a function with state and timers for each key (`docs/reference/keyed.md`).
+  /// Adds a function with state and timers for each key (`docs/reference/keyed.md`). All records of
+  /// a key reach the same state. Records with a null key are dropped.
   ///
-  /// `function` takes `(const Record<K, V>&, KeyedContext<KOut, VOut, State>&)`, and `on_timer`
-  /// takes `(const K&, Timestamp, KeyedContext<KOut, VOut, State>&)`. Either may return a Status,
-  /// and `on_timer` may take a `std::chrono::sys_time`.
-  /// All records of a key reach the same state. Records with a null key are dropped.
-  template <class KOut, class VOut, class State, class F, class G = internal::NoTimerFunction>
-    requires internal::KeyedFunction<F, K, V, KeyedContext<KOut, VOut, State>> &&
-             internal::KeyedTimerFunction<G, Key, KeyedContext<KOut, VOut, State>>
-  Stream<KOut, VOut> process(Keyed<KOut, VOut, State> keyed, F function, G on_timer = {}) const {
-    internal::KeyedFactory<Key, KOut, VOut, State> factory(keyed, std::move(on_timer));
-    factory.template add_input<K, V>(std::move(function));
-    return {std::move(factory).plan({as_input()}), true};
+  /// The first argument after `keyed` is a function that takes
+  /// `(const Record<K, V>&, KeyedContext<KOut, VOut, State>&)`. It may be followed by a timer function
+  /// that takes `(const K&, Timestamp, KeyedContext<KOut, VOut, State>&)`, and by each ListState,
+  /// MapState, Broadcast and SideOutput that they use. Either function may return a Status, and the
+  /// second may take a `std::chrono::sys_time`.
+  ///
+  /// It returns a `Stream<KOut, VOut>`, or a `std::tuple` of that and the side outputs.
+  template <class KOut, class VOut, class State, class... Arguments>
+    requires internal::kAreKeyedArguments<Key, KeyedContext<KOut, VOut, State>,
+                                          internal::InputList<K, V>, Arguments...>
+  auto process(Keyed<KOut, VOut, State> keyed, Arguments... arguments) const {
+    return connect().process(keyed, std::move(arguments)...);
   }
-  /// Pairs this stream with another one, for a keyed function with two inputs.
-  template <class K2, class V2>
-  ConnectedStreams<K, V, K2, V2> connect(const GroupedStream<K2, V2>& other) const {
-    return {as_input(), other.as_input()};
+  /// Does the same with `Keyed<K, VOut, State>{name}`, as in `process<Totals, Alert>("alerts", f)`.
+  template <class State, class VOut, internal::PlainName Name, class... Arguments>
+    requires internal::kAreKeyedArguments<Key, KeyedContext<Key, VOut, State>,
+                                          internal::InputList<K, V>, Arguments...>
+  auto process(const Name& name, Arguments... arguments) const {
+    return process(Keyed<Key, VOut, State>::named(name), std::move(arguments)...);
+  }
+  /// Groups this stream with others that have the same type of key, for a keyed function with
+  /// several inputs. It returns ConnectedStreams.
+  template <class... Keys, class... Values>
+  auto connect(const GroupedStream<Keys, Values>&... others) const {
+    return connect_all(ConnectedStreams<K, V>({as_input()}), others...);
+  }
+
+  /// Computes `columns` for each record, over the `frame` of its key's records that ends with it
+  /// (`docs/reference/rolling.md`). Each result has the key, time and headers of its record. A record
+  /// that is older than the latest of its key is dropped and counted as late. `name` is the prefix of
+  /// the stores and the repartition topic.
+  template <class Row>
+  Stream<Key, Row> rolling(std::string_view name, const Last& frame,
+                           const Columns<Value, Row>& columns) const {
+    return {internal::add_rolling<K, V>(as_input(), name, frame, columns), false};
   }
 
   /// Starts an aggregation of several streams. `function` is this stream's aggregator; see
@@ -265,6 +286,7 @@ class GroupedStream : public NamedAggregations<GroupedStream<K, V>, internal::Pl
   WEIR_USAGE(left_join_asof,
              "left_join_asof(name, other.group_by(f), history, joiner[, Grace{period}])");
   WEIR_USAGE(process, "process(keyed, function[, on_timer]): " WEIR_KEYED_FUNCTIONS);
+  WEIR_USAGE(rolling, "rolling(name, Last{period} or Last::records(n), Columns<V, Row>()...)");
   WEIR_USAGE(reduce, "reduce([KvStore<K, V>,] reducer): " WEIR_REDUCER);
   WEIR_USAGE(aggregate,
              "aggregate(KvStore<K, A>, columns) or aggregate(KvStore<K, A>, init, "
@@ -274,6 +296,16 @@ class GroupedStream : public NamedAggregations<GroupedStream<K, V>, internal::Pl
   /// @endcond
 
  private:
+  template <class Connected>
+  static Connected connect_all(Connected connected) {
+    return connected;
+  }
+  template <class Connected, class K2, class V2, class... Others>
+  static auto connect_all(const Connected& connected, const GroupedStream<K2, V2>& next,
+                          const Others&... others) {
+    return connect_all(connected.template with<K2, V2>(next.as_input()), others...);
+  }
+
   void refuse_key_limit() const {
     if (keys_max_.has_value()) {
       plan_->mistake("max_keys() must be followed directly by count(), reduce() or aggregate()");

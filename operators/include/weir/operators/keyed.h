@@ -1,11 +1,17 @@
 #pragma once
 
+#include <weir/operators/broadcast.h>
 #include <weir/operators/grace.h>
+#include <weir/operators/internal/broadcast_nodes.h>
 #include <weir/operators/internal/keyed_core.h>
+#include <weir/operators/keyed_collections.h>
 #include <weir/operators/processor.h>
 #include <weir/operators/timer_store.h>
 #include <weir/operators/topic.h>
 
+#include <cstddef>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -58,6 +64,13 @@ struct Keyed {
   }
 };
 
+/// An immutable handle of a further output of a keyed function. If it is passed to
+/// `GroupedStream::process()`, that returns a `std::tuple` of the main stream and this one.
+template <class K, class V>
+struct SideOutput {
+  std::string_view name;  ///< Names the output in `Topology::describe()`.
+};
+
 /// A keyed function's access to the state, timers and output of the current key. The effects apply
 /// when the function returns, and are discarded if it throws or returns an error.
 ///
@@ -65,10 +78,10 @@ struct Keyed {
 template <class KOut, class VOut, class State>
 class KeyedContext {
   static constexpr bool kHasState = !std::is_void_v<State>;
-  using Kept = std::conditional_t<kHasState, State, bool>;
 
  public:
   /// @cond INTERNAL
+  using Kept = std::conditional_t<kHasState, State, bool>;
   explicit KeyedContext(internal::KeyedCore& core) : core_(core) {}
   /// @endcond
   KeyedContext(const KeyedContext&) = delete;
@@ -80,16 +93,73 @@ class KeyedContext {
   std::optional<Kept>& state()
     requires kHasState
   {
-    if (!std::exchange(is_loaded_, true)) {
-      if (const NullableBytes stored = core_.load(); !stored.is_null()) {
-        internal::decode_own<Kept>(stored, state_, core_.task(), "value in store");
+    if (state_ == nullptr) {
+      const internal::KeyedCore::Found found = core_.find_state();
+      state_ = found.held != nullptr ? &internal::AggregateMakerOf<Kept>::value_of(*found.held)
+                                     : &decoded_;
+      if (found.held == nullptr && !found.stored.is_null()) {
+        internal::decode_own<Kept>(found.stored, decoded_, core_.task(), "value in store");
       }
     }
-    return state_;
+    return *state_;
   }
+  /// Returns the key's state, after creating a default one if there is none.
+  Kept& state_or_default()
+    requires kHasState
+  {
+    std::optional<Kept>& kept = state();
+    return kept.has_value() ? *kept : kept.emplace();
+  }
+  ///@{
+  /// Returns the key's list or map, or the table that is broadcast to all keys.
+  ///
+  /// Errors: The application stops if the handle or the broadcast was not passed to `process()`.
+  template <class V>
+  KeyedListView<V> store(ListState<V> list) {
+    const internal::StoreTypes types{internal::type_info<Bytes>(), internal::type_info<V>()};
+    return {core_.part<internal::ListRows, ListState<V>>(list.name, types, core_.options().key),
+            core_.key()};
+  }
+  template <class Field, class V>
+  KeyedMapView<Field, V> store(MapState<Field, V> map) {
+    return {core_.part<internal::OrderedRows, MapState<Field, V>>(
+                map.name, internal::type_info<std::pair<Field, V>>(), core_.options().key),
+            core_.key()};
+  }
+  template <class K, class V>
+  const std::map<K, V>& store(BroadcastState<K, V> table) {
+    return core_.part<internal::BroadcastTable<K, V>>(table.name).rows();
+  }
+  ///@}
+
   /// Sends a record to the downstream operators. Without a timestamp, it gets that of the input
   /// record or the timer.
   void forward(Record<KOut, VOut> record) { output_.push_back(std::move(record)); }
+  /// Sends a value with the current key.
+  ///
+  /// Errors: The application stops if `KOut` is not the key type of the input.
+  template <std::convertible_to<VOut> T>
+    requires(!std::convertible_to<T, Record<KOut, VOut>>)
+  void forward(T&& value) {
+    if (key_ == nullptr) {
+      core_.refuse_other_keys();
+    } else {
+      forward({*key_, std::forward<T>(value)});
+    }
+  }
+  /// Sends a record to a side output.
+  ///
+  /// Errors: The application stops if the handle was not passed to `process()`.
+  template <class K, class V>
+  void forward(SideOutput<K, V> output, std::type_identity_t<Record<K, V>> record) {
+    if (const auto* emitter = static_cast<const internal::Emitter<K, V>*>(
+            core_.side_output(output.name, &internal::kTypeTag<SideOutput<K, V>>))) {
+      side_output_.push_back({output_.size(), [this, emitter, record = std::move(record)] {
+                                send(*emitter, record);
+                              }});
+    }
+  }
+
   /// Sets a durable timer of this key, in milliseconds since 1970. Setting it twice has no effect.
   ///
   /// Errors: The application stops if `process()` was not given a timer function. A time outside
@@ -111,38 +181,69 @@ class KeyedContext {
   /// Cancels all timers of the key.
   void cancel_timers() { core_.cancel_timers(); }
   /// Returns the wall-clock time, in milliseconds since 1970.
-  Timestamp wall_clock_time() const { return core_.wall_clock_time(); }
+  Timestamp wall_clock_time() const { return core_.processor().host().wall_clock_time(); }
 
   /// @cond INTERNAL
+  internal::KeyedCore& core() { return core_; }
   // Calls `function` and applies its effects.
-  template <class F>
-  void run(ByteView key, const internal::Emitter<KOut, VOut>& emitter, F&& function) {
-    core_.select(key);
-    state_.reset();
-    is_loaded_ = false;
-    output_.clear();
-    function();
-    bytes_.clear();
-    const bool has_state = internal::append_bytes(state_, bytes_);
-    if (is_loaded_) {
-      core_.save(has_state ? NullableBytes(bytes_) : NullableBytes());
+  template <class Key, class F>
+  void run([[maybe_unused]] const Key& key, ByteView key_bytes,
+           const internal::Emitter<KOut, VOut>& emitter, F&& function) {
+    if constexpr (std::is_same_v<Key, KOut>) {
+      key_ = &key;
     }
+    core_.select(key_bytes);
+    decoded_.reset();
+    state_ = nullptr;
+    output_.clear();
+    side_output_.clear();
+    core_.processor().atomically([&] {
+      function();
+      save_state();
+    });
     core_.apply_timers();
-    for (const Record<KOut, VOut>& record : output_) {
-      if (!core_.task().failed()) {
-        internal::Flow flow = core_.flow_for(record.timestamp, record.exact, record.headers.view());
-        emitter.forward(&record.key, record.value, flow);
+    auto side = side_output_.begin();
+    for (std::size_t sent = 0; sent < output_.size() || side != side_output_.end();) {
+      if (side != side_output_.end() && side->after == sent) {
+        (side++)->send();
+      } else {
+        send(emitter, output_[sent++]);
       }
     }
   }
   /// @endcond
 
  private:
+  struct SideRecord {
+    std::size_t after = 0;  // so many records of the main output
+    std::function<void()> send;
+  };
+
+  void save_state() {
+    if (state_ == &decoded_) {
+      bytes_.clear();
+      const bool has_state = internal::append_bytes(decoded_, bytes_);
+      core_.save(has_state ? NullableBytes(bytes_) : NullableBytes());
+    } else if (state_ != nullptr) {
+      core_.save_held();
+    }
+  }
+  template <class K, class V>
+  void send(const internal::Emitter<K, V>& emitter, const Record<K, V>& record) {
+    if (!core_.task().failed()) {
+      internal::Flow flow =
+          core_.processor().flow_for(record.timestamp, record.exact, record.headers.view());
+      emitter.forward(&record.key, record.value, flow);
+    }
+  }
+
   internal::KeyedCore& core_;
-  std::optional<Kept> state_;
-  bool is_loaded_ = false;
+  const KOut* key_ = nullptr;             // null if the input has another type of key
+  std::optional<Kept>* state_ = nullptr;  // null until it is used
+  std::optional<Kept> decoded_;           // unless the core holds it
   std::string bytes_;
   std::vector<Record<KOut, VOut>> output_;
+  std::vector<SideRecord> side_output_;
 };
 
 }  // namespace weir

@@ -321,6 +321,13 @@ class Stream {
     return join_global<Kind::kLeft>(table, std::move(table_key), std::move(joiner));
   }
 
+  /// Makes the last value of each key readable for all keys of the keyed function to which the result
+  /// is passed. Changes apply in event-time order, and a null value deletes its key.
+  Broadcast<K, V> broadcast(
+      BroadcastState<internal::PlainOf<K>, internal::PlainOf<V>> table) const {
+    return {handle_, table.name};
+  }
+
   /// Sends the records through an internal topic, so that all records of a key are in one
   /// partition. Records with a null key are dropped and not counted.
   Stream repartition(const Repartitioned& how = {}) const {

@@ -5,16 +5,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 // The byte half of list and map state (docs/internals/formats/store.md). Returned bytes are valid until the
 // next write. Errors fail the task. Threading: confined to the task.
 
 namespace weir::internal {
 
-// The store that holds the first index and the size of each list of the store `name`.
+// The store that holds the ends and the size of each list or ordered map of the store `name`.
 std::string list_index_name(std::string_view name);
 
 // Each element is a row under the pair of its list's key and its index. Nothing is scanned.
@@ -66,7 +68,9 @@ class MapRows {
   bool is_open() const { return rows_.store() != nullptr; }
 
   NullableBytes get(ByteView key, ByteView field);
-  // Null deletes. Returns whether the entry existed.
+  // Null deletes.
+  void write(ByteView key, ByteView field, NullableBytes value);
+  // The same, and returns whether the entry existed.
   bool exchange(ByteView key, ByteView field, NullableBytes value);
   void for_each(ByteView key, const Visitor& visit);
   void clear(ByteView key);
@@ -76,6 +80,55 @@ class MapRows {
 
   StoreBinding rows_;
   std::string row_key_;
+};
+
+// Each entry is a row under its map's key and its place, whose bytes sort as its field does.
+class OrderedRows {
+ public:
+  enum class Direction : std::uint8_t { kForward, kBackward };
+  // The row of a map in the second store: its size, and the places of its first and last entries.
+  using ExtentRow = std::tuple<std::int64_t, Bytes, Bytes>;
+
+  OrderedRows(ProcessorCore& core, std::string_view name, TypeInfo entries, TypeInfo key);
+
+  StoreBinding& binding() { return rows_; }
+  // For the caller's place. This class does not change it.
+  std::string& scratch() { return scratch_; }
+
+  std::size_t size(ByteView key);
+  NullableBytes get(ByteView key, ByteView place);
+  // The entry at which a scan would begin; null if the map is empty.
+  NullableBytes outermost(ByteView key, Direction from);
+  // Returns whether the entry is new.
+  bool put(ByteView key, ByteView place, ByteView entry);
+  // Returns whether it existed.
+  bool erase(ByteView key, ByteView place);
+  void clear(ByteView key);
+  // From the place `start`, if given, until `visit` returns false. That sees its own changes.
+  void scan(ByteView key, Direction direction, NullableBytes start,
+            const std::function<bool(ByteView entry)>& visit);
+
+ private:
+  struct Extent {
+    std::int64_t size = 0;
+    std::string first;
+    std::string last;
+  };
+
+  // Returns false if the map is empty.
+  bool load_extent(ByteView key);
+  void store_extent(ByteView key);
+  ByteView row_key(ByteView key, ByteView place);
+  state::KeyRange range_of(ByteView key, Direction direction);
+  // Null if the range is empty or the task has failed.
+  std::unique_ptr<state::StoreIterator> open(state::KeyRange range);
+
+  StoreBinding rows_;
+  StoreBinding index_;
+  Extent extent_;
+  std::string row_key_;
+  std::string scratch_;
+  std::uint64_t changes_ = 0;
 };
 
 }  // namespace weir::internal

@@ -4,6 +4,7 @@
 #include <weir/state/serde.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -73,12 +74,15 @@ struct ColumnSummary {
   bool compares_times = false;
   bool has_states = false;
   bool has_invalid_quantile = false;
+  bool has_invalid_half_life = false;
+  bool has_running = false;  // previous() or ewma()
   std::string store;
   std::string key_layout;
 
-  // Both return the name of the column in errors.
+  // These return the name of the column in errors.
   std::string add(std::string_view column);
   std::string add_quantile(std::string_view column, double fraction);
+  std::string add_ewma(std::chrono::nanoseconds half_life);
   // Rethrows the exception that is being handled. An error of a column gains the store and the key.
   [[noreturn]] void rethrow_for(ByteView key) const;
 };
@@ -113,6 +117,14 @@ struct ColumnList {
     StateColumn column;
     std::function<std::optional<ColumnSample>(const V&, Row&)> sample;
     std::function<void(Row&, const Row& other, const MergedState&)> set;
+  };
+
+  // What a column that follows all records of a key gets for each.
+  struct RunningStep {
+    ExactTime time;
+    char* bytes = nullptr;        // running_bytes, of all such columns; initially zero
+    std::optional<Row>& carried;  // their values for the next record
+    Row& result;
   };
 
   template <class Member>
@@ -179,6 +191,12 @@ struct ColumnList {
     summary.depends_on_order |= !is_quantile;
     summary.is_associative &= statistic != Statistic::kMean && statistic != Statistic::kStddev;
     stateful.push_back(std::move(added));
+  }
+
+  // Returns where the bytes of a new running column begin.
+  std::size_t reserve_running(std::size_t bytes) {
+    summary.has_running = true;
+    return std::exchange(running_bytes, running_bytes + bytes);
   }
 
   // The partial row of one record, valid until the next call. Only this calls the user's functions.
@@ -265,6 +283,8 @@ struct ColumnList {
   std::vector<Count> distinct_counts;
   std::vector<Fold> folds;
   std::vector<Stateful> stateful;
+  std::vector<std::function<void(const V&, const RunningStep&)>> running;
+  std::size_t running_bytes = 0;
   std::vector<std::function<void(Row& to, const Row& from)>> copies;  // by column
   PartialRow<Row> single = {};
   std::string scratch;

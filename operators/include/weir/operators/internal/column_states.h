@@ -4,6 +4,7 @@
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/types.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -24,7 +25,7 @@ enum class Statistic : std::uint8_t {
 
 struct StateColumn {
   Statistic statistic = Statistic::kMean;
-  double fraction = 0;    // of a quantile
+  double fraction = 0;    // of a quantile; of an exponential average, its half-life in nanoseconds
   std::string name = {};  // for errors
 };
 
@@ -52,5 +53,11 @@ void append_state(const StateColumn& column, const std::optional<ColumnSample>& 
 // of records that arrived later. Throws on an overflow and for invalid bytes.
 MergedState merge_state(const StateColumn& column, ByteView& states, ByteView& others,
                         std::string& out);
+
+inline constexpr std::size_t kEwmaBytes = 28;
+// Adds a value, if there is one, to the state of an exponential average, and returns the average.
+// Throws if a number is not finite. Requires: `time` is not before that of an earlier value.
+std::optional<double> advance_ewma(const StateColumn& column, char* state,
+                                   std::optional<double> value, ExactTime time);
 
 }  // namespace weir::internal

@@ -22,6 +22,7 @@ enum class LateKind : std::uint8_t {
   kUnordered,  // newer records of an ordered repartition topic were already processed
   kOrder,      // in_time_order() had released newer records
   kHistory,    // its time is before the history of join_asof()
+  kRolling,    // rolling() had a newer record of its key
 };
 
 // One late record.

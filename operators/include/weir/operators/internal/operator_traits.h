@@ -33,6 +33,7 @@ enum class Operator : std::uint8_t {
 
   // Streams with state.
   kDistinct,
+  kRolling,
   kTimeOrder,
   kTopFilter,  // drops the records that cannot reach a ranking
   kAggregate,

@@ -25,6 +25,7 @@ namespace internal {
 
 class ProcessorTimers;
 class StoreBounds;
+class UndoLog;
 
 using TimerFunction = std::function<void(ByteView key, Timestamp time)>;
 
@@ -95,6 +96,23 @@ class ProcessorCore {
 
   // Call before each of any number of writes (StoreBounds).
   void make_room();
+  // Writes a row of a list or a map. Null deletes. An error fails the task.
+  void write(state::KeyValueStore& store, ByteView key, NullableBytes value);
+  // Calls `body`. If it throws and the task continues, its calls of write() are undone.
+  template <class Body>
+  void atomically(Body&& body) {
+    if (undo_ != nullptr) {
+      forget_writes();
+    }
+    try {
+      body();
+    } catch (...) {
+      undo_writes();
+      throw;
+    }
+  }
+  // Call once before atomically().
+  void prepare_undo();
 
   // Returns the index of a TimerStore; nullopt if the task has failed.
   std::optional<std::size_t> open_timers(std::string_view name, TimerClock clock,
@@ -140,6 +158,9 @@ class ProcessorCore {
   }
 
  private:
+  void forget_writes();
+  void undo_writes();
+
   class Scope {
    public:
     Scope(Flow*& present, Flow& flow) : present_(present) { present_ = &flow; }
@@ -162,6 +183,7 @@ class ProcessorCore {
   std::vector<Store> stores_;
   StoreBounds& bounds_;
   std::unique_ptr<ProcessorTimers> timers_;  // null without a TimerStore
+  std::unique_ptr<UndoLog> undo_;            // null unless an error can be skipped
   Flow* flow_ = nullptr;
 };
 

@@ -87,6 +87,8 @@ class SinkBuffer {
   }
   // With headers of its own; `flow` is what an error is about.
   void add(const SinkMark& mark, Timestamp timestamp, HeadersView headers, const Flow& flow);
+  // Adds a copy of the record to each partition. `mark` is relative to `record`.
+  void add_to_all(ByteView record, const SinkMark& mark, const Flow& flow);
   // Hands everything to the sink. An error makes the task fail.
   void flush();
   // Forgets what was not handed over.

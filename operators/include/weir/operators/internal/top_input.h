@@ -1,52 +1,17 @@
 #pragma once
 
 #include <weir/operators/internal/projection.h>
+#include <weir/operators/internal/score.h>
 #include <weir/operators/internal/window_node.h>
 #include <weir/operators/top.h>
 
-#include <bit>
-#include <cstdint>
 #include <functional>
 #include <string>
-#include <string_view>
-#include <tuple>
-#include <type_traits>
 #include <utility>
 
 // Turns the records of a top-N into bytes.
 
 namespace weir::internal {
-
-void append_text_score(std::string_view text, std::string& out);
-// Makes higher scores sort first.
-void invert_score(std::string& score);
-
-// Appends bytes that sort as the scores do. The bytes of one score are no prefix of another's.
-template <class T>
-void append_score(const T& score, std::string& out) {
-  constexpr std::uint64_t kSign = std::uint64_t{1} << 63U;
-  if constexpr (std::is_enum_v<T>) {
-    append_score(static_cast<std::underlying_type_t<T>>(score), out);
-  } else if constexpr (std::is_floating_point_v<T>) {
-    const auto bits = std::bit_cast<std::uint64_t>(static_cast<double>(score) + 0.0);  // not -0.0
-    append_score((bits & kSign) != 0 ? ~bits : bits | kSign, out);
-  } else if constexpr (std::is_signed_v<T>) {
-    append_score(static_cast<std::uint64_t>(std::int64_t{score}) ^ kSign, out);
-  } else if constexpr (std::is_unsigned_v<T>) {
-    FixedSerde<std::uint64_t, std::uint64_t>::write(score, out);
-  } else if constexpr (std::is_convertible_v<const T&, std::string_view>) {
-    append_text_score(score, out);
-  } else if constexpr (requires { score.time_since_epoch(); }) {
-    append_score(score.time_since_epoch(), out);
-  } else if constexpr (requires { typename T::period; }) {
-    append_score(score.count(), out);
-  } else {
-    static_assert(
-        requires { typename std::tuple_size<T>::type; },
-        "a score is a number, an enum, a time, a duration, a string, or a pair or tuple of them");
-    std::apply([&out](const auto&... parts) { (append_score(parts, out), ...); }, score);
-  }
-}
 
 template <class V>
 struct Ranking {
