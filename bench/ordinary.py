@@ -19,7 +19,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from ordinary_jobs import DURABLE_WORDS, EXAMPLES, IN_MEAN, PLAIN, PLAIN_READS, SPECIAL_READS
+from ordinary_jobs import DURABLE_WORDS, EXAMPLES, IN_MEAN, PLAIN, PLAIN_READS, SPECIAL_READS, STATE_READS
 from ordinary_runs import HERE, WINDOW, Latency, Runs, Usage, budget
 
 BUDGET_MIB = 256
@@ -48,6 +48,8 @@ PLAIN_JOBS = {
 }
 SPECIAL_JOBS = {
     **{name: Job(f"{name}.duckdb", "DuckDB", ("cpu", "wall")) for name in SPECIAL_READS},
+    "rolling-1000": Job("rolling-10", "a frame of 10 records"),
+    "book-650": Job("book-0", "an empty book"),
     "durable-words": Job("durable-words.duckdb", "DuckDB"),
     "topic": Job("window-json.duckdb", "DuckDB", needs=("produce",)),
     "topic-64": Job("topic", "one partition", needs=("produce", "produce-keyed")),
@@ -81,6 +83,7 @@ def all_runs(runs: Runs, options: argparse.Namespace) -> dict[str, Callable[[], 
                   f"{name}.shuffled": bind(runs.read, job, prefix="shuffled-"),
                   f"{name}.tenth": bind(runs.read, bounded, share=0.1),
                   f"{name}.budget": bind(runs.read, bounded)}
+    table |= {name: bind(runs.read, job) for name, job in STATE_READS.items()}
     for name, job in PLAIN.items():
         table |= {f"{name}.service": bind(runs.service, job), f"{name}.service.earlier": bind(earlier.service, job)}
     return table | {

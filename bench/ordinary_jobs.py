@@ -79,4 +79,16 @@ SPECIAL_READS = EXAMPLES | {
     "sliding": Program("weir_ordinary sliding", ("trades.jsonl",), SLIDING, 0.03),
     "vector": Program("weir_ordinary vector", ("trades.jsonl",), VECTOR, 0.06),
     "large-count": Program("weir_ordinary large-count", ("visits.jsonl",), COUNT, 0.6, budget_mib=32)}
+
+
+def of_last_trades(job: str, column: str, trades: int) -> Program:
+    return plain(job, f"""SELECT symbol, {column} OVER (PARTITION BY symbol ORDER BY "at" ROWS {trades - 1} PRECEDING)
+                          FROM (SELECT *, (row_number() OVER (PARTITION BY symbol ORDER BY "at") - 1) * 7919 % 1009
+                                AS level FROM '{{}}')""", ("trades.jsonl",))
+
+
+STATE_READS = {"rolling-10": of_last_trades("rolling-10", "sum(size)", 10),
+               "rolling-1000": of_last_trades("rolling-1000", "sum(size)", 1000),
+               "book-0": of_last_trades("book-0", "max(0)", 1),
+               "book-650": of_last_trades("book-650", "max(level)", 650)}
 DURABLE_WORDS = Program("word_count", ("words.txt",), RANKED_WORDS)

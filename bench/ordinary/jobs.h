@@ -18,4 +18,8 @@ namespace special {
 Jobs jobs();
 }  // namespace special
 
+namespace state {
+Jobs jobs();
+}  // namespace state
+
 }  // namespace weir_ordinary

@@ -1,4 +1,4 @@
-// The programs of `scripts/bench ordinary`. They use only the API of 0.6, so that releases can be
+// The programs of `scripts/bench ordinary`. They compile with 0.6 too, so that releases can be
 // compared.
 //
 //   weir_ordinary JOB [OPTION]...       with the options of run_main()
@@ -16,6 +16,7 @@ int main(int argc, char** argv) {
   }
   weir_ordinary::Jobs jobs = weir_ordinary::plain::jobs();
   jobs.merge(weir_ordinary::special::jobs());
+  jobs.merge(weir_ordinary::state::jobs());
   const auto job = jobs.find(argc > 1 ? argv[1] : "");
   if (job == jobs.end()) {
     std::cerr << "weir_ordinary: the first argument is no job; use one of";
