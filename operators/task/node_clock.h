@@ -34,6 +34,13 @@ class NodeClock {
     return is_limited() ? std::min(time, std::max<Timestamp>(0, now() - *plan_.record_lag_ms))
                         : time;
   }
+  // The same for the time of the task, which the results of windows that the end of the input has
+  // closed can raise beyond that end.
+  Timestamp limit_task_time(Timestamp time) const {
+    const bool has_ended = closing_ != nullptr && closing_->until != kNoTimestamp &&
+                           stamper_->current().stamp.time <= closing_->until;
+    return limit(has_ended ? std::min(time, closing_->end) : time);
+  }
   bool is_limited() const { return plan_.record_lag_ms.has_value(); }
 
   const NodeRelease& plan() const { return plan_; }

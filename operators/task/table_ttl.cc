@@ -60,7 +60,7 @@ class TableTtlNode final : public Node, public StreamTimer {
   // The task fires the timer again before its next record, so there is nothing to save.
   void fire(Timestamp stream_time) override {
     piece_.restart();
-    check(expire(clock_.limit(stream_time), [this] {
+    check(expire(clock_.limit_task_time(stream_time), [this] {
       const bool is_over = piece_.is_over() || cache_.store().needs_early_commit();
       cache_.task().set_awaits_commit(is_over || cache_.task().awaits_commit());
       return is_over;

@@ -354,6 +354,30 @@ TEST_P(ReportedCases, ATimerOfLanesFiresForAResultOfTheEndOfTheInput) {
               UnorderedElementsAre("x 7"));
 }
 
+// The window's result has a time after the row's expiry, and reaches the task of the table.
+TEST_P(ReportedCases, TheEndOfTheInputExpiresNoRow) {
+  const auto program = [](StreamBuilder& builder) {
+    const auto rows = builder.from(kRows, &Row::at);
+    rows.group_by(&Row::shop)
+        .windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
+        .emit(Emit::kOnClose, ResultTime::kWindowEnd)
+        .count("hourly")
+        .to_stream()
+        .select_key([](const Windowed<Text>& window, Number /*count*/) { return window.key; })
+        .repartition("shops")
+        .merge(
+            rows.group_by(&Row::user)
+                .count("visits")
+                .expire_after(minutes(1))
+                .every_update()
+                .to_stream()
+                .map_values([](const std::optional<Number>& count) { return count.value_or(-1); }))
+        .to(kOut);
+  };
+  EXPECT_THAT(results_of({program, {{kRows.name, {{"a", "x", 1, kEight}}}}}),
+              UnorderedElementsAre("a 1", "x 1"));
+}
+
 // Appends the digit of each row to those of its key.
 void write_digits(const Rows& rows) {
   rows.group_by_key()
