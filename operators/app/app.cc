@@ -467,6 +467,13 @@ Result<std::unique_ptr<DrainWatch>> internal::advance_input(App& app, Timestamp 
   return watch_end(app, core, std::clamp<Timestamp>(time, 0, core.environment().clock.now()));
 }
 
+Result<std::shared_ptr<internal::SessionCall>> internal::SessionCall::begin(
+    App& app, const CallRequest& request) {
+  WEIR_TRY(app.impl_->check_process());
+  LanesRuntime* const lanes = app.impl_->lanes();
+  return lanes != nullptr ? lanes->begin_call(request) : no_callable_lanes(request);
+}
+
 Result<KeyLocation> App::locate_bytes(std::string_view store, ByteView key) const {
   return internal::locate_key(impl_->core(), *impl_->registry(), store, key);
 }

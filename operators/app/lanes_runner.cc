@@ -44,10 +44,11 @@ bool accepts_split(const AppOptions& app, const PlanNode& lanes,
 }  // namespace
 
 LanesRunner::LanesRunner(AppCore& core, StoreRegistry& registry, LanesStatus& status,
-                         std::size_t slot)
+                         LanesCalls& calls, std::size_t slot)
     : core_(core),
       registry_(registry),
       status_(status),
+      calls_(calls),
       slot_(slot),
       sub_topology_(core.plan().sub_topologies[core.lanes()[slot - core.first_lanes_slot()]]),
       dropped_(status.dropped(
@@ -152,7 +153,8 @@ Status LanesRunner::open() {
                          .before_commit = core_.environment().before_commit,
                          .while_draining = [this] { return order_->step(); },
                          .logs_dead_letters = core_.environment().logs_dead_letters,
-                         .is_replay = lanes.lanes->is_replay};
+                         .is_replay = lanes.lanes->is_replay,
+                         .calls = calls_.of_group(group)};
   SessionHandlers handlers = lanes_handlers(lanes, dropped_);
   if (handlers.blocking) {
     handlers.blocking = [this, handle = std::move(handlers.blocking)](const SessionRecord& record,

@@ -2,6 +2,7 @@
 
 #include "operators/app/app_core.h"
 #include "operators/app/failure_streak.h"
+#include "operators/app/lanes_calls.h"
 #include "operators/app/lanes_order.h"
 #include "operators/app/lanes_status.h"
 #include "operators/app/runner.h"
@@ -26,7 +27,8 @@ namespace weir::internal {
 class LanesRunner final : public Runner {
  public:
   // Borrows the references. `slot`: its number among the application's threads, behind those of tasks.
-  LanesRunner(AppCore& core, StoreRegistry& registry, LanesStatus& status, std::size_t slot);
+  LanesRunner(AppCore& core, StoreRegistry& registry, LanesStatus& status, LanesCalls& calls,
+              std::size_t slot);
   ~LanesRunner() override;
   LanesRunner(const LanesRunner&) = delete;
   LanesRunner& operator=(const LanesRunner&) = delete;
@@ -51,6 +53,7 @@ class LanesRunner final : public Runner {
   AppCore& core_;
   StoreRegistry& registry_;
   LanesStatus& status_;
+  LanesCalls& calls_;
   const std::size_t slot_;
   const SubTopology& sub_topology_;
   std::uint64_t generation_ = 0;

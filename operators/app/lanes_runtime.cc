@@ -1,6 +1,7 @@
 #include "operators/app/lanes_runtime.h"
 
 #include "operators/app/app_core.h"
+#include "operators/app/lanes_calls.h"
 #include "operators/app/lanes_runner.h"
 #include "operators/app/lanes_setup.h"
 #include "operators/app/lanes_status.h"
@@ -25,17 +26,21 @@ class SessionLanesRuntime final : public LanesRuntime {
   }
 
   std::unique_ptr<Runner> make_runner(std::size_t slot) override {
-    return std::make_unique<LanesRunner>(core_, registry_, status_, slot);
+    return std::make_unique<LanesRunner>(core_, registry_, status_, calls_, slot);
   }
   std::vector<SessionStatus> status(const SessionQuery& query) const override {
     return status_.status(query);
   }
   void add_to_snapshot(AppSnapshot& snapshot) override;
+  Result<std::shared_ptr<SessionCall>> begin_call(const CallRequest& request) override {
+    return calls_.begin(request);
+  }
 
  private:
   AppCore& core_;
   StoreRegistry& registry_;
   LanesStatus status_;
+  LanesCalls calls_{core_};
 };
 
 void set_lanes_counts(const Plan& plan, NodeId id, const SessionStatus& status,

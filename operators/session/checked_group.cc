@@ -1,6 +1,7 @@
 #include "operators/session/checked_group.h"
 
 #include "operators/commit/lane_map_topic.h"
+#include "operators/session/session_calls.h"
 
 #include <weir/operators/internal/session_families.h>
 #include <weir/runtime/commit_metadata.h>
@@ -137,6 +138,9 @@ Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
   std::vector<PartitionOffset> all = source_.idle_children(offsets);
   all.insert(all.begin(), offsets.begin(), offsets.end());
   WEIR_TRY(group_->commit(all));
+  if (host_.calls != nullptr) {
+    host_.calls->note_commit(all);
+  }
   for (const auto& [partition, offset] : all) {
     if (redriven_input(options_, partition).has_value() &&
         offset.offset > source_.offset_of(partition).value_or(offset).offset) {

@@ -5,6 +5,7 @@
 #include "operators/session/dead_letter_headers.h"
 #include "operators/session/lane_stamps.h"
 #include "operators/session/output_queue.h"
+#include "operators/session/session_calls.h"
 #include "operators/session/session_guards.h"
 
 #include <weir/operators/internal/lane_timers.h>
@@ -368,6 +369,26 @@ void SessionEffects::discard(const Scope& scope) {
 }
 
 Status SessionEffects::promote(Scope scope) {
+  SessionCalls* const calls = shared_.calls_of(*scope.partition_);
+  const Attempt& attempt = scope.attempt_;
+  const auto batch = attempt.waiting.first(scope.taken_);
+  const auto is_call = [calls](const RecordView* record) { return calls->may_await(*record); };
+  if (calls == nullptr || scope.step_ != nullptr ||
+      (!is_call(attempt.record) && std::ranges::none_of(batch, is_call))) [[likely]] {
+    return keep_effects(scope);
+  }
+  const Result<std::vector<CallReply>> replies =
+      replies_of(scope.outputs_, shared_.outputs.front().handle);
+  WEIR_TRY(keep_effects(scope));
+  const PartitionId partition = scope.partition_->source.partition;
+  calls->finish(partition, *attempt.record, attempt.session, replies);
+  for (const RecordView* record : batch) {
+    calls->finish(partition, *record, attempt.session, replies);
+  }
+  return {};
+}
+
+Status SessionEffects::keep_effects(Scope& scope) {
   note_end(scope);
   if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
     discard(scope);

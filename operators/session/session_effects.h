@@ -141,6 +141,7 @@ class SessionEffects {
 
  private:
   void note_end(const Scope& scope);
+  Status keep_effects(Scope& scope);
   Status check_writes(const Scope& scope) const;
   Status route_outputs(Scope& scope);
   // False: the record was skipped.

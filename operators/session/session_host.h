@@ -11,6 +11,7 @@
 namespace weir::internal {
 
 class LaneStamps;
+class SessionCalls;
 class StoreRegistry;
 
 // What a session processor borrows from its application or from its own SessionDirectory.
@@ -34,6 +35,7 @@ struct SessionHost {
   std::function<Status()> while_draining = {};  // as in SessionEngine::Parts
   bool logs_dead_letters = true;
   bool is_replay = false;
+  SessionCalls* calls = nullptr;       // null: nobody can wait for a record
   const Lease* query_lease = nullptr;  // set by the processor; see StoreRegistry::publish()
 };
 

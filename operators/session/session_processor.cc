@@ -6,6 +6,7 @@
 #include "operators/session/lane_stamps.h"
 #include "operators/session/quarantine.h"
 #include "operators/session/redrive_group.h"
+#include "operators/session/session_calls.h"
 #include "operators/session/session_changelog.h"
 #include "operators/session/session_directory.h"
 #include "operators/session/session_guards.h"
@@ -83,6 +84,9 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
     shared_.is_closing.store(true, std::memory_order_relaxed);
     metrics_handle_ = MetricsRegistry::Handle();
     stale_metric_ = MetricsRegistry::Handle();
+    if (shared_.host.calls != nullptr) {
+      shared_.host.calls->close();
+    }
     engine_.reset();
     for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.with_state()) {
       partition->state->withdraw();
@@ -177,6 +181,7 @@ class SessionProcessorImpl final : public HostOwned, public SessionProcessor {
   Status open_partition(std::uint32_t number, const TopicPartition& partition);
   Result<RestoreStep> restore_partition(std::uint32_t number);
   void release_partition(std::uint32_t number);
+  bool needs_commit(const SessionPartition& partition) const;
   void connect_partitions(SessionEngine::Parts& parts);
   void find_awaited_commits();
   void watch_progress();
@@ -391,6 +396,9 @@ Result<RestoreStep> SessionProcessorImpl::restore_partition(std::uint32_t number
     transactions_->own(partition);
   }
   shared_.partitions.set(number, partition);
+  if (SessionCalls* const calls = shared_.calls_of(*partition)) {
+    calls->own(partition->source.partition);
+  }
   return RestoreStep{.is_done = true, .has_progress = true};
 }
 
@@ -403,6 +411,9 @@ void SessionProcessorImpl::release_partition(std::uint32_t number) {
     transactions_->release(partition->read_from());
   }
   shared_.partitions.retire(number);
+  if (SessionCalls* const calls = shared_.calls_of(*partition)) {
+    calls->release(partition->source.partition);
+  }
   if (partition->state != nullptr && partition->is_lead()) {
     partition->state->withdraw();
     partition->state->checkpoint();
@@ -484,6 +495,15 @@ Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
   return {};
 }
 
+// This pauses the partition. A call whose record no commit can cover yet, because an earlier one is
+// unfinished and there is no lane map, therefore counts only until the next regular commit.
+bool SessionProcessorImpl::needs_commit(const SessionPartition& partition) const {
+  const SessionCalls* const calls = shared_.calls_of(partition);
+  return (has_transactions() && partition.pending.is_full(options().pending_bytes_max)) ||
+         (calls != nullptr &&
+          calls->awaits_commit(partition.source.partition, options().lanes.commit_interval));
+}
+
 void SessionProcessorImpl::connect_partitions(SessionEngine::Parts& parts) {
   parts.on_assigned = [this](std::uint32_t number, const TopicPartition& partition) {
     return open_partition(number, partition);
@@ -510,9 +530,11 @@ void SessionProcessorImpl::connect_partitions(SessionEngine::Parts& parts) {
   // The engine commits a full partition without waiting for the interval.
   parts.is_full = [this](std::uint32_t number) {
     return std::ranges::count(awaited_, number) > 0 ||
-           (has_transactions() &&
-            shared_.partitions.get(number)->pending.is_full(options().pending_bytes_max));
+           needs_commit(*shared_.partitions.get(number));
   };
+  if (shared_.host.calls != nullptr) {
+    shared_.host.calls->open([this] { redrives_->wakeup(); });
+  }
 }
 
 void SessionProcessorImpl::add_metrics() {

@@ -45,6 +45,11 @@ struct SessionCounters {
 struct SessionShared {
   SessionShared(Admin& admin, const Clock& time) : clock(time), topics(admin, time) {}
 
+  // Null if no call can wait for the partition's records. A redriven record is no longer awaited.
+  SessionCalls* calls_of(const SessionPartition& partition) const {
+    return partition.redrive.has_value() ? nullptr : host.calls;
+  }
+
   const Clock& clock;
   Lease lease{clock};  // renewed by the engine
   SessionProcessorOptions options;

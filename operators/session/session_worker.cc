@@ -1,6 +1,7 @@
 #include "operators/session/session_worker.h"
 
 #include "operators/session/dead_letter_headers.h"
+#include "operators/session/session_calls.h"
 
 #include <bit>
 #include <utility>
@@ -166,6 +167,7 @@ void SessionWorker::run(LaneRuns& runs) {
     LaneRuns& runs_;
     SessionWorker& worker_;
   };
+  const SessionCalls::HandlerScope in_handler;
   Counting counting(runs, *this);
   effects_.set_runs(runs);
   auto handler = [this](const Attempt& attempt, SessionEffects::Scope& scope) {

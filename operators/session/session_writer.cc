@@ -2,10 +2,13 @@
 
 #include "operators/session/applied_mark.h"
 #include "operators/session/quarantine.h"
+#include "operators/session/session_calls.h"
 
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/session_hash.h>
+
+#include <fmt/format.h>
 
 #include <utility>
 #include <vector>
@@ -117,15 +120,23 @@ bool SessionWriter::add_hold(const DeadLetter& letter, QuarantineHold hold,
 
 void SessionWriter::note_written(const DeadLetter& letter) {
   shared_.counters.dead_letters.fetch_add(1, std::memory_order_relaxed);
+  const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(letter.partition);
+  const std::string topic = dead_letter_topic_of(shared_.options, partition->source.topic);
+  if (SessionCalls* const calls = shared_.calls_of(*partition);
+      calls != nullptr && calls->may_await(*letter.record)) {
+    calls->finish(
+        partition->source.partition, *letter.record, letter.session,
+        Error(Errc::kInvalidRecord, fmt::format("the record went to dead-letter topic {} ({}){}{}",
+                                                topic, dead_letter_reason_name(letter.reason),
+                                                letter.cause.empty() ? "" : ": ", letter.cause)));
+  }
   if (!shared_.host.logs_dead_letters) {
     return;
   }
-  const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(letter.partition);
   const RecordView record = partition->as_in_source(*letter.record);
   DeadLetter logged = letter;
   logged.record = &record;
-  log_.add(logged, partition->source,
-           dead_letter_topic_of(shared_.options, partition->source.topic));
+  log_.add(logged, partition->source, topic);
 }
 
 void SessionWriter::answer(RunId letter, bool ok, LaneRuns& runs) {

@@ -35,6 +35,10 @@ struct AppSnapshot;
 struct SessionQuery;
 struct SessionStatus;
 
+namespace internal {
+class SessionCall;
+}
+
 /// The settings of an application. Their text names, which `app_properties()` lists, are those of
 /// Kafka Streams where it has the setting.
 struct AppOptions {
@@ -315,6 +319,7 @@ class App {
 
  private:
   friend Result<std::unique_ptr<DrainWatch>> internal::advance_input(App& app, Timestamp time);
+  friend class internal::SessionCall;
 
   class Impl;
   std::unique_ptr<Impl> impl_;
