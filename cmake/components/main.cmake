@@ -15,4 +15,5 @@ file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
 weir_library(main DEPENDS weir export import SOURCES ${main_sources}
   HEADERS apps/lib/main/include/weir/main.h
           apps/lib/main/include/weir/main/jobs.h apps/lib/main/include/weir/main/replay.h
+          apps/lib/main/include/weir/main/start.h
   BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)
