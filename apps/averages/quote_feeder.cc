@@ -80,7 +80,7 @@ Status QuoteFeeder::send_once(log::Producer& producer) {
     WEIR_TRY(file_->rewind());
   }
   producer_ = &producer;
-  WEIR_TRY_ASSIGN(const FileMark mark, read_all());
+  WEIR_TRY_ASSIGN(const cli::FileMark mark, read_all());
   if (!file_->at_end() && !options_.follow) {
     cli::say("averages: stopped after line {} of {}; the rest was not sent\n", line_,
              file_->name());
@@ -89,16 +89,17 @@ Status QuoteFeeder::send_once(log::Producer& producer) {
     return {};
   }
   // A later run with --follow resumes here.
-  WEIR_TRY_ASSIGN(FilePosition position, FilePosition::open(log_, producer, topic_, options_.path));
+  WEIR_TRY_ASSIGN(cli::FollowPosition position,
+                  cli::FollowPosition::open(log_, producer, topic_, options_.path));
   position.advance(line_);
   position.set_columns(columns_);
   return position.save(mark);
 }
 
-Result<FileMark> QuoteFeeder::read_all() {
+Result<cli::FileMark> QuoteFeeder::read_all() {
   line_ = 0;
   QuoteReader reader = create_reader();
-  FileMarker marker;
+  cli::FileMarker marker;
   for (;;) {
     if (file_->is_idle_for(kStalledMs)) {
       WEIR_TRY(check_stalled(reader));
@@ -122,10 +123,11 @@ Result<FileMark> QuoteFeeder::read_all() {
 
 Status QuoteFeeder::follow(log::Producer& producer) {
   producer_ = &producer;
-  WEIR_TRY_ASSIGN(FilePosition position, FilePosition::open(log_, producer, topic_, options_.path));
+  WEIR_TRY_ASSIGN(cli::FollowPosition position,
+                  cli::FollowPosition::open(log_, producer, topic_, options_.path));
   WEIR_TRY(position.restore());
   position_.emplace(std::move(position));
-  FollowedFile file(options_.path, position_->mark());
+  cli::FollowedFile file(options_.path, position_->mark());
   for (;;) {
     WEIR_TRY_ASSIGN(const bool is_replaced, follow_until_replaced(file));
     if (!is_replaced) {
@@ -145,16 +147,16 @@ Status QuoteFeeder::follow(log::Producer& producer) {
 }
 
 // Returns false after stop().
-Result<bool> QuoteFeeder::follow_until_replaced(FollowedFile& file) {
+Result<bool> QuoteFeeder::follow_until_replaced(cli::FollowedFile& file) {
   QuoteReader reader = create_reader();
   reader.inherit(position_->columns());
   for (int idle_ms = 0; !file_->wait_for_stop(idle_ms > 0 ? kPollIntervalMs : 0);) {
-    WEIR_TRY_ASSIGN(const FollowedFile::Event event, file.poll());
-    if (event == FollowedFile::Event::kReplaced) {
+    WEIR_TRY_ASSIGN(const cli::FollowedFile::Event event, file.poll());
+    if (event == cli::FollowedFile::Event::kReplaced) {
       WEIR_TRY(reader.read({}, TextEnd::kCut));
       return true;
     }
-    if (event == FollowedFile::Event::kData) {
+    if (event == cli::FollowedFile::Event::kData) {
       idle_ms = 0;
       WEIR_TRY(position_->save(file.mark()));
       WEIR_TRY(reader.read(file.bytes(), TextEnd::kOpen));
@@ -255,7 +257,7 @@ Status QuoteFeeder::send(const Quote& quote) {
     headers.add("date", ByteView(quote.date));
   }
   if (position_) {
-    headers.add(FilePosition::kHeader, ByteView(position_->header(quote.line)));
+    headers.add(cli::FollowPosition::kHeader, ByteView(position_->header(quote.line)));
   }
   WEIR_TRY(producer_->send({.topic = topic_,
                             .partition = {},

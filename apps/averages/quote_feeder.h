@@ -1,8 +1,8 @@
 #pragma once
 
-#include "apps/averages/file_position.h"
 #include "apps/averages/quote_reader.h"
 #include "apps/averages/symbol_spellings.h"
+#include "apps/cli/follow_position.h"
 #include "apps/cli/stream_program.h"
 #include "apps/lib/input/text/input_file.h"
 
@@ -53,9 +53,9 @@ class QuoteFeeder : public cli::Feeder {
   QuoteReader create_reader();
   Status read_limits();
   Status send_once(log::Producer& producer);
-  Result<FileMark> read_all();
+  Result<cli::FileMark> read_all();
   Status follow(log::Producer& producer);
-  Result<bool> follow_until_replaced(FollowedFile& file);
+  Result<bool> follow_until_replaced(cli::FollowedFile& file);
   Status check_stalled(const QuoteReader& reader);
   Status report_unrecognized(const QuoteReader& reader);
   Status report_unsent(const QuoteReader& reader);
@@ -69,8 +69,8 @@ class QuoteFeeder : public cli::Feeder {
   Backend& log_;
   const Options options_;
   const std::unique_ptr<cli::InputFile> file_;
-  log::Producer* producer_ = nullptr;     // null: the quotes are only checked
-  std::optional<FilePosition> position_;  // while a file is followed
+  log::Producer* producer_ = nullptr;            // null: the quotes are only checked
+  std::optional<cli::FollowPosition> position_;  // while a file is followed
   std::string topic_;
   SymbolSpellings spellings_;
   std::string columns_;  // the header line that read_all() found

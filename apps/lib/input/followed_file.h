@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-namespace weir::averages {
+namespace weir::cli {
 
 // Identifies the part of a file that has been read.
 struct FileMark {
@@ -77,4 +77,4 @@ class FollowedFile {
   std::uint64_t replacement_size_ = 0;
 };
 
-}  // namespace weir::averages
+}  // namespace weir::cli

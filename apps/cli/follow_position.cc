@@ -1,4 +1,4 @@
-#include "apps/averages/file_position.h"
+#include "apps/cli/follow_position.h"
 
 #include "apps/cli/topic_reader.h"
 #include "apps/lib/input/ascii.h"
@@ -13,23 +13,23 @@
 #include <sstream>
 #include <utility>
 
-namespace weir::averages {
+namespace weir::cli {
 namespace {
 
 constexpr int kPositionVersion = 1;
 
 }  // namespace
 
-FilePosition::FilePosition(Backend& log, log::Producer& producer, TopicDescription topic,
-                           std::string key)
+FollowPosition::FollowPosition(Backend& log, log::Producer& producer, TopicDescription topic,
+                               std::string key)
     : log_(log),
       producer_(producer),
       topic_(std::move(topic)),
       key_(std::move(key)),
       tag_(fmt::format("{:08x}:", crc32c(key_))) {}
 
-Result<FilePosition> FilePosition::open(Backend& log, log::Producer& producer,
-                                        const std::string& topic, const std::string& path) {
+Result<FollowPosition> FollowPosition::open(Backend& log, log::Producer& producer,
+                                            const std::string& topic, const std::string& path) {
   WEIR_TRY(internal::create_or_adopt_topic(
       log.admin(),
       {kTopic,
@@ -47,11 +47,11 @@ Result<FilePosition> FilePosition::open(Backend& log, log::Producer& producer,
   WEIR_TRY_ASSIGN(TopicDescription description, log.admin().describe_topic(topic));
   std::string key =
       fmt::format("{} {}", description.id.to_string(), (directory / absolute.filename()).string());
-  return FilePosition(log, producer, std::move(description), std::move(key));
+  return FollowPosition(log, producer, std::move(description), std::move(key));
 }
 
-Status FilePosition::restore() {
-  WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(log_, kTopic));
+Status FollowPosition::restore() {
+  WEIR_TRY_ASSIGN(const auto reader, TopicReader::open(log_, kTopic));
   WEIR_TRY(reader->update_to_end([this](const RecordView& record) {
     if (record.key.view_or_empty() == key_) {
       saved_ = record.value.view_or_empty();
@@ -82,7 +82,7 @@ Status FilePosition::restore() {
   return {};
 }
 
-Status FilePosition::find_sent_lines(PartitionId partition, Offset from) {
+Status FollowPosition::find_sent_lines(PartitionId partition, Offset from) {
   const TopicPartition name{topic_.name, partition};
   WEIR_TRY_ASSIGN(const PartitionOffsets range, log_.admin().offsets(name));
   if (from > range.log_end) {
@@ -98,15 +98,15 @@ Status FilePosition::find_sent_lines(PartitionId partition, Offset from) {
   WEIR_TRY(source->assign({name}));
   WEIR_TRY(source->seek(0, std::max(from, range.log_start)));
   while (source->position(0) < range.log_end) {
-    WEIR_TRY_ASSIGN(const auto blocks, cli::poll_before(*source, 0, range.log_end));
+    WEIR_TRY_ASSIGN(const auto blocks, poll_before(*source, 0, range.log_end));
     for (const RecordBlock& block : blocks) {
       WEIR_TRY(block.status);
       for (const RecordView& record : block.records) {
         const ByteView origin =
             record.headers.last(kHeader).value_or(NullableBytes()).view_or_empty();
         if (record.offset >= from && origin.starts_with(tag_)) {
-          ahead_.insert(static_cast<std::uint64_t>(
-              cli::whole_number(origin.substr(tag_.size())).value_or(0)));
+          ahead_.insert(
+              static_cast<std::uint64_t>(whole_number(origin.substr(tag_.size())).value_or(0)));
         }
       }
     }
@@ -114,17 +114,17 @@ Status FilePosition::find_sent_lines(PartitionId partition, Offset from) {
   return {};
 }
 
-void FilePosition::advance(std::uint64_t line) {
+void FollowPosition::advance(std::uint64_t line) {
   line_ = std::max(line_, line);
   ahead_.erase(ahead_.begin(), ahead_.upper_bound(line_));
 }
 
-void FilePosition::reset() {
+void FollowPosition::reset() {
   line_ = 0;
   ahead_.clear();
 }
 
-Status FilePosition::save(const FileMark& mark) {
+Status FollowPosition::save(const FileMark& mark) {
   WEIR_TRY(producer_.flush());
   mark_ = mark;
   // Lines that are ahead must be found again after another crash, so they keep the old offsets.
@@ -151,4 +151,4 @@ Status FilePosition::save(const FileMark& mark) {
   return {};
 }
 
-}  // namespace weir::averages
+}  // namespace weir::cli

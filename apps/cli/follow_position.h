@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/averages/followed_file.h"
+#include "apps/lib/input/followed_file.h"
 
 #include <weir/log/producer.h>
 
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::averages {
+namespace weir::cli {
 
 // Remembers which lines of a file are in a topic, exactly, across crashes.
 //
@@ -20,14 +20,14 @@ namespace weir::averages {
 //
 // Threading: confined to its owner. Ownership: the log and the producer outlive it.
 // Bounds:    keeps the numbers of the lines that were sent between two checkpoints.
-class FilePosition {
+class FollowPosition {
  public:
   static constexpr const char* kTopic = "averages-file-positions";
   static constexpr std::string_view kHeader = "weir.source";
 
   // Returns the position at the start of the file.
-  static Result<FilePosition> open(Backend& log, log::Producer& producer, const std::string& topic,
-                                   const std::string& path);
+  static Result<FollowPosition> open(Backend& log, log::Producer& producer,
+                                     const std::string& topic, const std::string& path);
   // Moves to the saved position, if there is one. Errors: kCorrupt, the log's.
   Status restore();
   // Flushes the producer and writes a checkpoint. Lines may only be sent from the part of the file
@@ -46,7 +46,7 @@ class FilePosition {
   std::string header(std::uint64_t line) const { return tag_ + std::to_string(line); }
 
  private:
-  FilePosition(Backend& log, log::Producer& producer, TopicDescription topic, std::string key);
+  FollowPosition(Backend& log, log::Producer& producer, TopicDescription topic, std::string key);
   Status find_sent_lines(PartitionId partition, Offset from);
 
   Backend& log_;
@@ -62,4 +62,4 @@ class FilePosition {
   std::string saved_;
 };
 
-}  // namespace weir::averages
+}  // namespace weir::cli

@@ -1,4 +1,4 @@
-#include "apps/averages/followed_file.h"
+#include "apps/lib/input/followed_file.h"
 
 #include "apps/lib/input/text/input_file.h"
 
@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <utility>
 
-namespace weir::averages {
+namespace weir::cli {
 namespace {
 
 constexpr std::size_t kMarkBytes = 4096;
@@ -152,7 +152,7 @@ Result<FollowedFile::Event> FollowedFile::poll() {
     return check_path();
   }
   WEIR_TRY_ASSIGN(const struct stat status, file_->status());
-  WEIR_TRY_ASSIGN(chunk_, file_->read(read_.size(), cli::InputFile::kChunkBytes));
+  WEIR_TRY_ASSIGN(chunk_, file_->read(read_.size(), InputFile::kChunkBytes));
   // Checked after the read, so that a chunk from the middle of a rewritten file is never used.
   WEIR_TRY_ASSIGN(const bool matches, file_->matches(mark_));
   if (!matches) {
@@ -257,4 +257,4 @@ Result<FollowedFile::Event> FollowedFile::check_path() {
   return Event::kReplaced;
 }
 
-}  // namespace weir::averages
+}  // namespace weir::cli
