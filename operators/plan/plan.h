@@ -45,6 +45,7 @@ struct InputFields {
   // How the records of a user's topic are read outside a task.
   RecordProbe probe;
   RowType row_type = {};
+  ContextSerdes context_serdes = {};
   bool has_packed_rows = false;     // see with_packed_rows()
   bool has_context_keys = false;    // see SourceDeclaration
   bool loads_first = false;         // kLoadFirst

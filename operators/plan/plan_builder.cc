@@ -115,6 +115,7 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
   node.input.has_context_keys = source.has_context_keys;
   node.input.probe = std::move(source.probe);
   node.input.row_type = source.row_type;
+  node.input.context_serdes = source.context_serdes;
   return id;
 }
 

@@ -56,7 +56,7 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
         .probe = node.input.probe,
         .has_own_time_function = time && !time.is_member,
         .is_untimed = node.input.loads_first,
-        .context_serdes = node.output.context_serdes,
+        .context_serdes = is_sink ? node.output.context_serdes : node.input.context_serdes,
         .has_timed_tombstones = time.takes_null_value,
         .row_type = node.input.row_type,
         .row_time = time,
@@ -86,12 +86,25 @@ RecordProbe global_table_probe(SerdeFactory values) {
                   const SerdeEnvironment* serdes) -> Result<ExactTime> {
     SerdeContexts contexts(serdes);
     const std::unique_ptr<ErasedSerde> serde = values();
-    SerdeContext* const context = serde->has_context()
+    SerdeContext* const context = serdes != nullptr && serde->has_context()
                                       ? &contexts.find(partition.topic, RecordSide::kValue, nullptr)
                                       : nullptr;
     WEIR_TRY(serde->read(record.value.view(), context).status());
     return ExactTime{record.timestamp};
   };
+}
+
+UserTopic global_input(const PlanGlobalTable& table) {
+  const auto if_has_context = [](SerdeFactory serde) {
+    return serde != nullptr && serde()->has_context() ? serde : nullptr;
+  };
+  return {.key_layout = table.store.layout.key,
+          .value_layout = table.store.layout.value,
+          .is_global = true,
+          .needs_keys = true,
+          .probe = global_table_probe(table.value),
+          .is_untimed = true,
+          .context_serdes = {if_has_context(table.key), if_has_context(table.value)}};
 }
 
 }  // namespace
@@ -125,12 +138,7 @@ UserTopics user_topics(const Topology& topology) {
                                           topics.outputs.contains(part.source_topics.front()));
       });
   for (const PlanGlobalTable& table : plan.global_tables) {
-    topics.inputs.emplace(table.topic, UserTopic{.key_layout = table.store.layout.key,
-                                                 .value_layout = table.store.layout.value,
-                                                 .is_global = true,
-                                                 .needs_keys = true,
-                                                 .probe = global_table_probe(table.value),
-                                                 .is_untimed = true});
+    topics.inputs.emplace(table.topic, global_input(table));
   }
   topics.reads_own_topics = !plan.repartition_topics.empty() ||
                             std::ranges::any_of(topics.inputs, [&](const auto& input) {

@@ -55,6 +55,11 @@ class ProtobufFormat final : public ParsedSchema {
     return {};
   }
 
+  void adopt_compiled(const pb::FileDescriptor& file) {
+    file_ = &file;
+    factory_.SetDelegateToGeneratedFactory(true);
+  }
+
   const pb::FileDescriptor& file() const { return *file_; }
 
   SchemaFormat format() const override { return SchemaFormat::kProtobuf; }
@@ -161,6 +166,12 @@ class ProtobufFormat final : public ParsedSchema {
 const pb::FileDescriptor& protobuf_file_of(const ParsedSchema& schema) {
   WEIR_ASSERT(schema.format() == SchemaFormat::kProtobuf);
   return static_cast<const ProtobufFormat&>(schema).file();
+}
+
+ParsedSchemaHandle compiled_protobuf_format(const pb::FileDescriptor& file) {
+  auto schema = std::make_shared<ProtobufFormat>();
+  schema->adopt_compiled(file);
+  return schema;
 }
 
 Result<ParsedSchemaHandle> parse_protobuf_format(const std::string& text,

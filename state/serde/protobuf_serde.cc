@@ -144,12 +144,13 @@ Status read_protobuf(ByteView bytes, google::protobuf::MessageLite& message) {
   if (bytes.size() > kMessageBytesMax ||
       !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     const std::string hint = registry_prefix_hint(bytes);
-    return Error(Errc::kCorrupt,
-                 fmt::format("{} bytes are not a valid protobuf message {}: {}", bytes.size(),
-                             message.GetTypeName(),
-                             hint.empty() ? "they were written with another type, a string field "
-                                            "is not UTF-8, or a required field is missing"
-                                          : hint));
+    return Error(
+        Errc::kCorrupt,
+        fmt::format(
+            "{} bytes are not a valid protobuf message {}: {}", bytes.size(), message.GetTypeName(),
+            hint.empty() ? "they were written with another type, a string field "
+                           "is not UTF-8, or a required field is missing"
+                         : hint + ", or write bare messages, as weir produce --no-schema-id does"));
   }
   return {};
 }

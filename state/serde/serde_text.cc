@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <charconv>
 #include <ctime>
 #include <optional>
@@ -199,6 +200,13 @@ const weir::internal::AvroFormat* avro_format(const TypeLayout& type) {
   return type.name == "avro" ? weir::internal::StoredSchemas::instance().avro() : nullptr;
 }
 
+std::atomic<MessagePrinter> g_message_printer{nullptr};
+
+Decoded format_known_message(const TypeLayout& type, ByteView bytes) {
+  const MessagePrinter print = type.is("protobuf", 1) ? g_message_printer.load() : nullptr;
+  return print != nullptr ? print(type.arguments[0].name, bytes) : std::nullopt;
+}
+
 std::string render_json(const TypeLayout& type, ByteView bytes);
 Decoded render_member(const TypeLayout& type, MemberReader& in);
 
@@ -308,6 +316,9 @@ std::string render_json(const TypeLayout& type, ByteView bytes) {
                             !text->ends_with("inf") && !text->ends_with("nan");
     return is_literal ? *text : json_bytes(ByteView(*text));
   }
+  if (Decoded message = format_known_message(type, bytes)) {
+    return *std::move(message);
+  }
   const Decoded json = render_composite(type, bytes);
   if (json && type.name == "protobuf") {  // keeps the key that version 0.2 printed
     return fmt::format(R"({{"hex":"{}","decoded":{}}})", hex_text(bytes), *json);
@@ -344,6 +355,10 @@ std::string value_json(std::string_view layout, ByteView bytes) {
   return is_json && weir::internal::is_canonical_json(bytes)
              ? std::string(bytes)
              : render_json(parsed_layout(layout), bytes);
+}
+
+void set_message_printer(MessagePrinter print) {
+  g_message_printer = print;
 }
 
 std::string key_excerpt(std::string_view layout, NullableBytes key) {

@@ -89,7 +89,8 @@ class StreamBuilder {
   }
   ///@{
   /// Reads one or more topics with timestamps from the payload. `time_of` returns each record's
-  /// event time, in milliseconds since 1970 or as a `std::chrono::sys_time`.
+  /// event time, in milliseconds since 1970, as a `std::chrono::sys_time` or as a
+  /// `google::protobuf::Timestamp`. Such a field that is not set, or zero, is an invalid timestamp.
   template <class K, class V, internal::TimeFunction<K, V> F>
   Stream<K, V> from(Topic<K, V> topic, F time_of) {
     return from({topic}, std::move(time_of));
@@ -228,11 +229,11 @@ class StreamBuilder {
     for (const Topic<K, V>& topic : topics) {
       names.emplace_back(topic.name);
     }
-    return {{plan_,
-             plan_->add_source({std::move(names), internal::type_info<K>(),
-                                internal::type_info<V>(), std::move(source),
-                                internal::kHasContextSerde<K>, internal::topic_types<K, V>().layout,
-                                std::move(probe), internal::row_type<V>()})},
+    return {{plan_, plan_->add_source(
+                        {std::move(names), internal::type_info<K>(), internal::type_info<V>(),
+                         std::move(source), internal::kHasContextSerde<K>,
+                         internal::topic_types<K, V>().layout, std::move(probe),
+                         internal::row_type<V>(), internal::topic_types<K, V>().context_serdes})},
             internal::kHasContextSerde<K>};
   }
   template <class K, class V>
@@ -252,7 +253,8 @@ class StreamBuilder {
               internal::kHasContextSerde<K>,
               internal::topic_types<K, V>().layout,
               std::move(probe),
-              internal::row_type<Nullable<V>>()},
+              internal::row_type<Nullable<V>>(),
+              internal::topic_types<K, V>().context_serdes},
              store.declaration(),
              internal::make_factory<internal::TableInputFactory<K, Nullable<V>>>(), repartition)});
   }

@@ -3,6 +3,7 @@
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -33,6 +34,9 @@ Result<std::string> value_bytes(std::string_view layout, std::string_view text);
 /// @cond INTERNAL
 // A key for a message, as JSON of limited length. `layout` is empty if it is not known.
 std::string key_excerpt(std::string_view layout, NullableBytes key);
+// From now on, this process shows a Protobuf message as `print` does, unless that returns nullopt.
+using MessagePrinter = std::optional<std::string> (*)(std::string_view name, ByteView bytes);
+void set_message_printer(MessagePrinter print);
 /// @endcond
 
 }  // namespace weir::state

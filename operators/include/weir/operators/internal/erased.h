@@ -24,6 +24,7 @@ class ErasedSerde {
   // For a user's topic.
   virtual bool has_context() const = 0;
   virtual Result<const void*> read(ByteView bytes, SerdeContext* context) = 0;
+  virtual Status append(const void* object, std::string& out, SerdeContext* context) = 0;
 };
 using SerdeFactory = std::unique_ptr<ErasedSerde> (*)();
 
@@ -41,6 +42,9 @@ class ErasedSerdeOf final : public ErasedSerde {
     bytes_.clear();
     Serde<T>::write(*static_cast<const T*>(object), bytes_);
     return bytes_;
+  }
+  Status append(const void* object, std::string& out, SerdeContext* context) override {
+    return write_field(*static_cast<const T*>(object), out, context);
   }
 
  private:

@@ -10,6 +10,10 @@
 
 // Event times with their fraction of a millisecond (docs/adr/0064-time-precision.md).
 
+namespace google::protobuf {
+class Timestamp;  // completed by the .pb.h of a message that has one
+}
+
 namespace weir::internal {
 
 struct ExactTime {
@@ -38,6 +42,19 @@ constexpr ExactTime to_exact_time(std::chrono::sys_time<Unit> time) {
   const auto rest = std::chrono::duration_cast<std::chrono::nanoseconds>(time - whole);
   return {whole.time_since_epoch().count(),
           std::clamp(static_cast<std::int32_t>(rest.count()), 0, ExactTime::kNanosMax)};
+}
+// A field that is not set reads as zero, which must not pass for a time in 1970.
+template <std::same_as<google::protobuf::Timestamp> T>
+ExactTime to_exact_time(const T& time) {
+  constexpr std::int64_t kSecondsMax = 253'402'300'799;  // of the type: the end of the year 9999
+  constexpr std::int32_t kNanosPerMillisecond = ExactTime::kNanosMax + 1;
+  const std::int64_t seconds = time.seconds();
+  const std::int32_t nanos = time.nanos();
+  const bool is_valid = seconds >= 0 && seconds <= kSecondsMax && nanos >= 0 &&
+                        nanos < 1000 * kNanosPerMillisecond && seconds + nanos > 0;
+  return is_valid ? ExactTime{(seconds * 1000) + (nanos / kNanosPerMillisecond),
+                              nanos % kNanosPerMillisecond}
+                  : ExactTime();
 }
 
 using MillisecondTime = std::chrono::sys_time<std::chrono::milliseconds>;

@@ -109,10 +109,18 @@ struct ProbedPartition : TopicPartition {
   std::string_view name_in_program = {};  // of a topic that has been renamed
 };
 // Decodes a record of a source outside a task, and returns the time that the source gives it.
+// Without an environment, the key and the value have the bytes that a store would have.
 // Requires: the value is not null. Errors: the serdes'; kHandlerThrew from the timestamp function.
 // Threading: each copy is confined to its owner.
 using RecordProbe = std::function<Result<ExactTime>(const RecordView&, const ProbedPartition&,
                                                     const SerdeEnvironment*)>;
+
+// The serdes whose bytes in a user's topic differ from those in a store, as by a schema id. The
+// others are null.
+struct ContextSerdes {
+  SerdeFactory key = nullptr;
+  SerdeFactory value = nullptr;
+};
 
 struct SourceDeclaration {
   std::vector<std::string> topics;
@@ -124,13 +132,7 @@ struct SourceDeclaration {
   RecordLayout layout = {};
   RecordProbe probe = {};
   RowType row_type = {};
-};
-
-// The serdes whose bytes in a user's topic differ from those in a store, as by a schema id. The
-// others are null.
-struct ContextSerdes {
-  SerdeFactory key = nullptr;
-  SerdeFactory value = nullptr;
+  ContextSerdes context_serdes = {};
 };
 
 template <class T>

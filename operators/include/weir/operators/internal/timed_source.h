@@ -182,9 +182,10 @@ class SourceProbe {
     try {
       SerdeContexts contexts(serdes);
       SourceField<V> value;
-      SerdeContext* const context = contexts.of<V>(partition.topic, RecordSide::kValue);
+      SerdeContext* const context =
+          serdes == nullptr ? nullptr : contexts.of<V>(partition.topic, RecordSide::kValue);
       WEIR_TRY(value.read(record.value, with_headers(context, record.headers)));
-      return time_of(record, partition, contexts, value.get());
+      return time_of(record, partition, serdes == nullptr ? nullptr : &contexts, value.get());
     } catch (...) {
       return current_function_error();
     }
@@ -193,7 +194,7 @@ class SourceProbe {
  private:
   Result<ExactTime> time_of(const RecordView& record,
                             [[maybe_unused]] const ProbedPartition& partition,
-                            [[maybe_unused]] SerdeContexts& contexts,
+                            [[maybe_unused]] SerdeContexts* contexts,
                             [[maybe_unused]] const V& value) {
     if constexpr (std::is_same_v<F, NoTimeFunction>) {
       return ExactTime{record.timestamp};
@@ -204,7 +205,8 @@ class SourceProbe {
         return Error(Errc::kHandlerThrew, kTimeNeedsKey);
       }
       SourceField<K> key;
-      SerdeContext* const context = contexts.of<K>(partition.topic, RecordSide::kKey);
+      SerdeContext* const context =
+          contexts == nullptr ? nullptr : contexts->of<K>(partition.topic, RecordSide::kKey);
       WEIR_TRY(key.read(record.key, with_headers(context, record.headers)));
       const std::string_view topic =
           partition.name_in_program.empty() ? partition.topic : partition.name_in_program;

@@ -22,11 +22,11 @@ struct UserTopic {
   RecordProbe probe = {};              // of an input
   bool has_own_time_function = false;  // the probe calls a function of the program
   bool is_untimed = false;             // an input that is read before all others
-  ContextSerdes context_serdes = {};   // of an output
-  bool has_timed_tombstones = false;   // the probe also takes a null value
-  std::string time_user = {};          // an operator that needs the event times of an input, if any
-  RowType row_type = {};               // of an input
-  TimestampExtractor row_time = {};    // takes such a row
+  ContextSerdes context_serdes = {};
+  bool has_timed_tombstones = false;  // the probe also takes a null value
+  std::string time_user = {};         // an operator that needs the event times of an input, if any
+  RowType row_type = {};              // of an input
+  TimestampExtractor row_time = {};   // takes such a row
   bool has_packed_rows = false;
 };
 
