@@ -109,6 +109,8 @@ struct ConsumeOptions {
   std::optional<std::uint64_t> last;
   std::vector<std::string> config;  // consumer settings, "k=v"
   RegistryOptions registry;
+  SchemaInputOptions::Field bare_key;  // a file
+  SchemaInputOptions::Field bare_value;
 };
 int consume(const CommonOptions& common, const ConsumeOptions& options);
 

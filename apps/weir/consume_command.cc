@@ -37,6 +37,8 @@ RecordFormat record_format_of(const ConsumeOptions& options) {
       format.value_format == "string" && format.key_format != kSchemaFormat) {
     format.value_format = kSchemaFormat;
   }
+  format.key_format = options.bare_key.schema.empty() ? format.key_format : kSchemaFormat;
+  format.value_format = options.bare_value.schema.empty() ? format.value_format : kSchemaFormat;
   return format;
 }
 
@@ -62,6 +64,10 @@ class ConsumeRun final : private GroupListener {
     if (format_.key_format == kSchemaFormat || format_.value_format == kSchemaFormat) {
       WEIR_TRY_ASSIGN(const auto serdes, open_registry(options_.registry, log_.backend()));
       schemas_.emplace(serdes.schema_registry, options_.topic, format_, common_.format);
+      WEIR_TRY(schemas_->use_file(RecordPart::kKey, options_.bare_key.schema,
+                                  options_.bare_key.message));
+      WEIR_TRY(schemas_->use_file(RecordPart::kValue, options_.bare_value.schema,
+                                  options_.bare_value.message));
     }
     WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
     WEIR_TRY(waits_out(plan_.failure) ? plan_.failure : Status());

@@ -26,6 +26,14 @@ void add_record_format(CLI::App& command, RecordFormat& format,
       ->each(note);
 }
 
+CLI::Option* add_message_option(CLI::App& command, const std::string& prefix,
+                                std::string& message) {
+  return command
+      .add_option(prefix + "-message", message,
+                  "Message of that Protobuf schema (default: the first)")
+      ->type_name("NAME");
+}
+
 void add_schema_input(CLI::App& command, SchemaInputOptions& options) {
   for (const auto& [side, field] : {std::pair("key", &options.key), {"value", &options.value}}) {
     const std::string prefix = std::string("--") + side;
@@ -35,15 +43,30 @@ void add_schema_input(CLI::App& command, SchemaInputOptions& options) {
                         std::string("Convert each ") + side +
                             " from JSON; a .avsc, .proto or .json file is registered first")
             ->type_name("FILE|latest|ID");
-    command
-        .add_option(prefix + "-message", field->message,
-                    "Message of that Protobuf schema (default: the first)")
-        ->type_name("NAME")
-        ->needs(schema);
+    add_message_option(command, prefix, field->message)->needs(schema);
   }
   command.add_flag("--schema-id-header", options.id_in_header,
                    "Name the schema in a header instead of a prefix");
   add_registry_options(command, options.registry);
+  command
+      .add_flag("--no-schema-id", options.is_bare,
+                "Write bare messages, which name no schema, and register nothing")
+      ->excludes("--schema-id-header", "--schema-registry", "--schema-registry-config");
+}
+
+void add_bare_schemas(CLI::App& command, ConsumeOptions& options) {
+  for (const auto& [side, field] :
+       {std::pair("key", &options.bare_key), {"value", &options.bare_value}}) {
+    const std::string prefix = std::string("--") + side;
+    CLI::Option* const schema =
+        command
+            .add_option(prefix + "-schema", field->schema,
+                        std::string("Print each ") + side +
+                            ", which names no schema, as JSON by this .avsc, .proto or .json file")
+            ->type_name("FILE")
+            ->excludes(prefix + "-format");
+    add_message_option(command, prefix, field->message)->needs(schema);
+  }
 }
 
 void add_field_options(CLI::App& command, ProduceOptions& options) {
@@ -163,6 +186,7 @@ void define_consume(CommandLine& line) {
   command.add_flag("--readable", options.format.is_readable,
                    "Print the times in an application's results, and timestamps, as ISO 8601");
   add_registry_options(command, options.registry);
+  add_bare_schemas(command, options);
 }
 
 void define_replay(CommandLine& line) {

@@ -5,6 +5,7 @@
 #include "apps/weir/schema_commands.h"
 
 #include <weir/state/schemas/topic_aware_registry.h>
+#include <weir/state/topic_serde.h>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -97,10 +98,19 @@ Result<SchemaInput::Field> SchemaInput::open_field(const SerdeEnvironment& envir
 
 Result<SchemaInput> SchemaInput::open(const SchemaInputOptions& options, const std::string& topic,
                                       Backend& log) {
+  SchemaInput input;
+  if (options.is_bare) {
+    for (const auto& [given, field] :
+         {std::pair(&options.key, &input.key_), {&options.value, &input.value_}}) {
+      if (!given->schema.empty()) {
+        WEIR_TRY_ASSIGN(field->bare, BareSchema::read(given->schema, given->message));
+      }
+    }
+    return input;
+  }
   WEIR_TRY_ASSIGN(const SerdeEnvironment environment, open_registry(options.registry, log));
   const SchemaIdLocation location =
       options.id_in_header ? SchemaIdLocation::kHeader : SchemaIdLocation::kPrefix;
-  SchemaInput input;
   input.registry_ = environment.schema_registry;
   if (!options.key.schema.empty()) {
     WEIR_TRY_ASSIGN(input.key_, open_field(environment, topic, options.key.schema,
@@ -114,10 +124,9 @@ Result<SchemaInput> SchemaInput::open(const SchemaInputOptions& options, const s
   return input;
 }
 
-Result<SchemaLayout> SchemaInput::layout(RecordPart part) const {
-  const Field& field = part == RecordPart::kKey ? key_ : value_;
-  if (!field.encoder) {
-    return SchemaLayout();
+Result<BareSchema> SchemaInput::schema_of(const Field& field) const {
+  if (field.bare) {
+    return *field.bare;
   }
   SchemaDefinition definition = field.definition.value_or(SchemaDefinition());
   if (!field.definition) {
@@ -127,7 +136,17 @@ Result<SchemaLayout> SchemaInput::layout(RecordPart part) const {
   }
   WEIR_TRY_ASSIGN(const ParsedSchemaHandle parsed, ParsedSchema::parse(definition, *registry_));
   WEIR_TRY_ASSIGN(const auto indexes, parsed->find_message(field.message));
-  SchemaLayout layout{definition.format, parsed->fields(indexes), {}};
+  return BareSchema{std::move(definition), parsed, indexes};
+}
+
+Result<SchemaLayout> SchemaInput::layout(RecordPart part) const {
+  const Field& field = part == RecordPart::kKey ? key_ : value_;
+  if (!field.encoder && !field.bare) {
+    return SchemaLayout();
+  }
+  WEIR_TRY_ASSIGN(const BareSchema schema, schema_of(field));
+  const SchemaDefinition& definition = schema.definition;
+  SchemaLayout layout{definition.format, schema.parsed->fields(schema.message_indexes), {}};
   if (definition.format == SchemaFormat::kJsonSchema) {
     layout.required = json_member_of(definition.text, "required");
     const std::string properties = json_member_of(definition.text, "properties");
@@ -152,17 +171,26 @@ Status SchemaInput::encode(NullableBytes& key, NullableBytes& value, HeadersView
   return {};
 }
 
+Status SchemaInput::convert(Field& field, std::string_view json) {
+  field.bytes.clear();
+  if (field.encoder) {
+    return field.encoder->from_json(json, field.bytes, headers_);
+  }
+  headers_.remove(&field == &key_ ? weir::internal::kKeySchemaIdHeader
+                                  : weir::internal::kValueSchemaIdHeader);
+  return field.bare ? field.bare->parsed->from_json(json, field.bare->message_indexes, field.bytes)
+                    : Status();
+}
+
 Status SchemaInput::encode_field(Field& field, NullableBytes& bytes,
                                  std::optional<std::string_view> alternative) {
-  if (!field.encoder || bytes.is_null()) {
+  if ((!field.encoder && !field.bare) || bytes.is_null()) {
     return {};
   }
-  field.bytes.clear();
-  Status encoded =
-      field.encoder->from_json(alternative.value_or(bytes.view()), field.bytes, headers_);
+  Status encoded = convert(field, alternative.value_or(bytes.view()));
   // A JSON string can hold the document, as in the output of `weir consume -o json`.
   if (!encoded.ok() && alternative && alternative->starts_with('"')) {
-    encoded = field.encoder->from_json(bytes.view(), field.bytes, headers_);
+    encoded = convert(field, bytes.view());
   }
   if (!encoded.ok() && encoded.error().code() == Errc::kInvalidArgument) {
     return Error(Errc::kInvalidRecord, escaped(encoded.error().message()));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/lib/input/schema_layout.h"
+#include "apps/weir/bare_schema.h"
 #include "apps/weir/registry_options.h"
 
 #include <weir/state/schemas/record_converter.h>
@@ -20,6 +21,7 @@ struct SchemaInputOptions {
   Field key;
   Field value;
   bool id_in_header = false;
+  bool is_bare = false;  // the records name no schema, and none is registered
   RegistryOptions registry;
 
   bool is_used() const { return !key.schema.empty() || !value.schema.empty(); }
@@ -47,6 +49,7 @@ class SchemaInput {
  private:
   struct Field {
     std::optional<RecordEncoder> encoder;
+    std::optional<BareSchema> bare;  // instead of the encoder
     std::string bytes;
     std::optional<SchemaDefinition> definition;  // absent for the subject's latest version
     std::string subject;
@@ -56,6 +59,8 @@ class SchemaInput {
   SchemaInput() = default;
   static Result<Field> open_field(const SerdeEnvironment& environment, const std::string& topic,
                                   const std::string& schema, const RecordEncoder::Options& options);
+  Result<BareSchema> schema_of(const Field& field) const;
+  Status convert(Field& field, std::string_view json);
   Status encode_field(Field& field, NullableBytes& bytes,
                       std::optional<std::string_view> alternative);
 

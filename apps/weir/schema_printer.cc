@@ -20,24 +20,37 @@ SchemaPrinter::SchemaPrinter(std::shared_ptr<SchemaRegistry> registry, std::stri
   }
 }
 
+Status SchemaPrinter::use_file(RecordPart part, const std::string& file,
+                               const std::string& message) {
+  if (!file.empty()) {
+    WEIR_TRY_ASSIGN((part == RecordPart::kKey ? bare_keys_ : bare_values_),
+                    BareSchema::read(file, message));
+  }
+  return {};
+}
+
 Result<DecodedFields> SchemaPrinter::decode(const TopicPartition& partition,
                                             const RecordView& record) {
   DecodedFields fields;
   if (keys_ && !record.key.is_null()) {
-    WEIR_TRY_ASSIGN(fields.key, decode_field(*keys_, record.key.view(), partition, record));
+    WEIR_TRY_ASSIGN(fields.key,
+                    decode_field(*keys_, bare_keys_, record.key.view(), partition, record));
   }
   if (values_ && !record.value.is_null()) {
-    WEIR_TRY_ASSIGN(fields.value, decode_field(*values_, record.value.view(), partition, record));
+    WEIR_TRY_ASSIGN(fields.value,
+                    decode_field(*values_, bare_values_, record.value.view(), partition, record));
   }
   return fields;
 }
 
-Result<std::string> SchemaPrinter::decode_field(RecordDecoder& decoder, ByteView bytes,
-                                                const TopicPartition& partition,
+Result<std::string> SchemaPrinter::decode_field(RecordDecoder& decoder,
+                                                const std::optional<BareSchema>& bare,
+                                                ByteView bytes, const TopicPartition& partition,
                                                 const RecordView& record) {
   constexpr std::uint64_t kWarningsMax = 10;
   std::string json;
-  const auto decoded = decoder.to_json(bytes, record.headers, json);
+  const Status decoded = bare ? bare->parsed->to_json(bytes, bare->message_indexes, json)
+                              : decoder.to_json(bytes, record.headers, json).status();
   if (decoded.ok()) {
     return json;
   }
