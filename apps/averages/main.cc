@@ -7,7 +7,7 @@
 #include "apps/averages/window_pipeline.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/program.h"
-#include "apps/cli/stream_program.h"
+#include "apps/cli/sample_program.h"
 #include "apps/cli/window_text.h"
 
 #include <CLI/CLI.hpp>
@@ -112,7 +112,7 @@ std::string calendar_name(const std::string& unit, std::string zone) {
 
 // By default, each kind of window has its own application and output topic.
 Status use_windows(const CLI::App& app, WindowOptions windows, cli::StreamOptions& options,
-                   cli::StreamProgram& program) {
+                   cli::StreamProgram& program, cli::SampleResults& results) {
   constexpr int kOverlapMax = 10'000;
   if (windows.advance.count() == 0) {
     windows.advance = windows.size;
@@ -142,10 +142,10 @@ Status use_windows(const CLI::App& app, WindowOptions windows, cli::StreamOption
   program.topology = [&options, windows](Admin&, const ApplicationFolder&) -> Result<Topology> {
     return average_windows(options.input, options.output, windows);
   };
-  program.store = kWindowStore;
-  program.table = make_window_table(windows);
+  results.store = kWindowStore;
+  results.table = make_window_table(windows);
   if (windows.calendar) {
-    program.window_end = [all = windows.definition()](Timestamp start) {
+    results.window_end = [all = windows.definition()](Timestamp start) {
       return all.end_of(start);
     };
   }
@@ -185,13 +185,10 @@ int run(int argc, char** argv) {
                     choose_repartitions(admin, application, options.input));
     return average_prices(options.input, options.output, repartitions);
   };
-  cli::StreamProgram program{.name = kProgram,
-                             .topology = topology,
-                             .open_feeder = {},
-                             .store = "means",
-                             .table = std::make_unique<AverageTable>()};
+  cli::StreamProgram program{.name = kProgram, .topology = topology};
+  cli::SampleResults results{.store = "means", .table = std::make_unique<AverageTable>()};
   if (windows.size.count() != 0 || windows.calendar) {
-    if (const Status used = use_windows(app, windows, options, program); !used.ok()) {
+    if (const Status used = use_windows(app, windows, options, program, results); !used.ok()) {
       return cli::report(kProgram, used.error());
     }
   } else if (windows.grace != cli::kUnlimitedGrace) {
@@ -201,7 +198,7 @@ int run(int argc, char** argv) {
   if (!quotes.path.empty()) {
     program.open_feeder = [&quotes](Backend& log) { return QuoteFeeder::open(log, quotes); };
   }
-  return cli::run_stream_program(std::move(program), options);
+  return cli::run_sample(std::move(program), std::move(results), options);
 }
 
 }  // namespace

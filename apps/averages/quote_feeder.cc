@@ -22,6 +22,11 @@ std::string quantity(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
+cli::FollowPosition::Options position_options(const std::string& topic, const std::string& path) {
+  return {"averages-file-positions", topic, path, "quotes",
+          "--input, --output and --application-id"};
+}
+
 }  // namespace
 
 QuoteFeeder::QuoteFeeder(Backend& log, Options options, std::unique_ptr<cli::InputFile> file)
@@ -89,8 +94,9 @@ Status QuoteFeeder::send_once(log::Producer& producer) {
     return {};
   }
   // A later run with --follow resumes here.
-  WEIR_TRY_ASSIGN(cli::FollowPosition position,
-                  cli::FollowPosition::open(log_, producer, topic_, options_.path));
+  WEIR_TRY_ASSIGN(
+      cli::FollowPosition position,
+      cli::FollowPosition::open(log_, producer, position_options(topic_, options_.path)));
   position.advance(line_);
   position.set_columns(columns_);
   return position.save(mark);
@@ -123,8 +129,9 @@ Result<cli::FileMark> QuoteFeeder::read_all() {
 
 Status QuoteFeeder::follow(log::Producer& producer) {
   producer_ = &producer;
-  WEIR_TRY_ASSIGN(cli::FollowPosition position,
-                  cli::FollowPosition::open(log_, producer, topic_, options_.path));
+  WEIR_TRY_ASSIGN(
+      cli::FollowPosition position,
+      cli::FollowPosition::open(log_, producer, position_options(topic_, options_.path)));
   WEIR_TRY(position.restore());
   position_.emplace(std::move(position));
   cli::FollowedFile file(options_.path, position_->mark());

@@ -20,22 +20,28 @@ constexpr auto kDurationUnits = std::to_array<DurationUnit>({{"w", std::chrono::
                                                              {"h", std::chrono::hours(1)},
                                                              {"m", std::chrono::minutes(1)},
                                                              {"min", std::chrono::minutes(1)},
-                                                             {"s", std::chrono::seconds(1)}});
+                                                             {"s", std::chrono::seconds(1)},
+                                                             {"ms", std::chrono::milliseconds(1)}});
 
 std::optional<std::chrono::milliseconds> parse_window_duration(std::string_view text) {
+  const std::optional<std::chrono::milliseconds> duration = parse_duration(text);
+  return duration && duration->count() > 0 && !text.ends_with("ms") ? duration : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
   std::int64_t count = 0;
   const char* const end = text.data() + text.size();
   const auto [suffix, error] = std::from_chars(text.data(), end, count);
   for (const DurationUnit& unit : kDurationUnits) {
-    if (error == std::errc() && std::string_view(suffix, end) == unit.suffix && count > 0 &&
+    if (error == std::errc() && std::string_view(suffix, end) == unit.suffix && count >= 0 &&
         count <= std::chrono::years(1000) / unit.length) {
       return count * unit.length;
     }
   }
   return std::nullopt;
 }
-
-}  // namespace
 
 CLI::Option* add_duration_option(CLI::App& app, const std::string& name,
                                  std::chrono::milliseconds& value, const std::string& help) {

@@ -4,7 +4,6 @@
 #include "apps/lib/input/ascii.h"
 
 #include <weir/runtime/crc32c.h>
-#include <weir/runtime/internal/topic_adoption.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -20,50 +19,42 @@ constexpr int kPositionVersion = 1;
 
 }  // namespace
 
-FollowPosition::FollowPosition(Backend& log, log::Producer& producer, TopicDescription topic,
-                               std::string key)
+FollowPosition::FollowPosition(Backend& log, log::Producer& producer, Options options,
+                               TopicDescription topic, SavedValue saved, std::string tag)
     : log_(log),
       producer_(producer),
+      options_(std::move(options)),
       topic_(std::move(topic)),
-      key_(std::move(key)),
-      tag_(fmt::format("{:08x}:", crc32c(key_))) {}
+      saved_(std::move(saved)),
+      tag_(std::move(tag)) {}
 
 Result<FollowPosition> FollowPosition::open(Backend& log, log::Producer& producer,
-                                            const std::string& topic, const std::string& path) {
-  WEIR_TRY(internal::create_or_adopt_topic(
-      log.admin(),
-      {kTopic,
-       1,
-       {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}, {"weir.ordered", "true"}}},
-      internal::Adoption::kCorrect));
+                                            Options options) {
   // The file name is not resolved: it may be a link that rotation redirects.
   std::error_code error;
-  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  const std::filesystem::path absolute = std::filesystem::absolute(options.path, error);
   const std::filesystem::path directory = std::filesystem::canonical(absolute.parent_path(), error);
   if (error) {
     return Error(Errc::kIo, fmt::format("cannot resolve the path: {}", error.message()));
   }
   // With the topic id in the key, a recreated topic receives the whole file.
-  WEIR_TRY_ASSIGN(TopicDescription description, log.admin().describe_topic(topic));
-  std::string key =
+  WEIR_TRY_ASSIGN(TopicDescription description, log.admin().describe_topic(options.topic));
+  const std::string key =
       fmt::format("{} {}", description.id.to_string(), (directory / absolute.filename()).string());
-  return FollowPosition(log, producer, std::move(description), std::move(key));
+  WEIR_TRY_ASSIGN(SavedValue saved, SavedValue::open(log, producer, options.positions, key));
+  return FollowPosition(log, producer, std::move(options), std::move(description), std::move(saved),
+                        fmt::format("{:08x}:", crc32c(key)));
 }
 
 Status FollowPosition::restore() {
-  WEIR_TRY_ASSIGN(const auto reader, TopicReader::open(log_, kTopic));
-  WEIR_TRY(reader->update_to_end([this](const RecordView& record) {
-    if (record.key.view_or_empty() == key_) {
-      saved_ = record.value.view_or_empty();
-    }
-    return Status();
-  }));
-  if (saved_.empty()) {
+  WEIR_TRY(saved_.load());
+  const std::string& saved = saved_.value();
+  if (saved.empty()) {
     return {};
   }
-  const std::size_t line_end = saved_.find('\n');
-  columns_ = line_end == std::string::npos ? "" : saved_.substr(line_end + 1);
-  std::istringstream in(saved_.substr(0, line_end));
+  const std::size_t line_end = saved.find('\n');
+  columns_ = line_end == std::string::npos ? "" : saved.substr(line_end + 1);
+  std::istringstream in(saved.substr(0, line_end));
   int version = 0;
   in >> version >> mark_.size >> mark_.checksum >> mark_.inode >> mark_.modified_ns >> line_;
   for (std::int64_t offset = 0; in >> offset;) {
@@ -72,7 +63,7 @@ Status FollowPosition::restore() {
   if (version != kPositionVersion || offsets_.empty() || !in.eof()) {
     return Error(Errc::kCorrupt, fmt::format("cannot read the saved position in topic {}; delete "
                                              "that topic to send the file again from its start",
-                                             kTopic));
+                                             saved_.topic()));
   }
   offsets_.resize(static_cast<std::size_t>(topic_.partitions));
   for (std::int32_t i = 0; i < topic_.partitions; ++i) {
@@ -88,11 +79,13 @@ Status FollowPosition::find_sent_lines(PartitionId partition, Offset from) {
   if (from > range.log_end) {
     return Error(
         Errc::kCorrupt,
-        fmt::format("{} ends at offset {}, but the file was sent up to offset {}: quotes were "
-                    "lost, for example in a power failure with weir.durability=memory; to count "
-                    "the file from its start, use a new --input, --output and --application-id, or "
-                    "delete topic {} to send it again and count the surviving quotes twice",
-                    name.to_string(), range.log_end.value(), from.value(), kTopic));
+        fmt::format(
+            "{0} ends at offset {1}, but the file was sent up to offset {2}: {3} were lost, "
+            "for example in a power failure with weir.durability=memory; to count the file "
+            "from its start, use a new {4}, or delete topic {5} to send it again and count "
+            "the surviving {3} twice",
+            name.to_string(), range.log_end.value(), from.value(), options_.records,
+            options_.fresh_start, saved_.topic()));
   }
   WEIR_TRY_ASSIGN(const auto source, log_.make_source({}));
   WEIR_TRY(source->assign({name}));
@@ -136,19 +129,9 @@ Status FollowPosition::save(const FileMark& mark) {
       offsets_.push_back(range.log_end.value());
     }
   }
-  const std::string value =
-      fmt::format("{} {} {} {} {} {} {}\n{}", kPositionVersion, mark.size, mark.checksum,
-                  mark.inode, mark.modified_ns, line_, fmt::join(offsets_, " "), columns_);
-  if (value == saved_) {
-    return {};
-  }
-  log::ProducerRecord record;
-  record.topic = kTopic;
-  record.key = ByteView(key_);
-  record.value = ByteView(value);
-  WEIR_TRY(producer_.send_sync(record).status());
-  saved_ = value;
-  return {};
+  return saved_.save(fmt::format("{} {} {} {} {} {} {}\n{}", kPositionVersion, mark.size,
+                                 mark.checksum, mark.inode, mark.modified_ns, line_,
+                                 fmt::join(offsets_, " "), columns_));
 }
 
 }  // namespace weir::cli

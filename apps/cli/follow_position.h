@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/cli/saved_value.h"
 #include "apps/lib/input/followed_file.h"
 
 #include <weir/log/producer.h>
@@ -22,12 +23,18 @@ namespace weir::cli {
 // Bounds:    keeps the numbers of the lines that were sent between two checkpoints.
 class FollowPosition {
  public:
-  static constexpr const char* kTopic = "averages-file-positions";
   static constexpr std::string_view kHeader = "weir.source";
 
+  struct Options {
+    std::string positions;  // the topic of the checkpoints
+    std::string topic;
+    std::string path;
+    std::string records;      // what messages call them
+    std::string fresh_start;  // the options that make the program start over
+  };
+
   // Returns the position at the start of the file.
-  static Result<FollowPosition> open(Backend& log, log::Producer& producer,
-                                     const std::string& topic, const std::string& path);
+  static Result<FollowPosition> open(Backend& log, log::Producer& producer, Options options);
   // Moves to the saved position, if there is one. Errors: kCorrupt, the log's.
   Status restore();
   // Flushes the producer and writes a checkpoint. Lines may only be sent from the part of the file
@@ -46,20 +53,21 @@ class FollowPosition {
   std::string header(std::uint64_t line) const { return tag_ + std::to_string(line); }
 
  private:
-  FollowPosition(Backend& log, log::Producer& producer, TopicDescription topic, std::string key);
+  FollowPosition(Backend& log, log::Producer& producer, Options options, TopicDescription topic,
+                 SavedValue saved, std::string tag);
   Status find_sent_lines(PartitionId partition, Offset from);
 
   Backend& log_;
   log::Producer& producer_;
+  Options options_;
   TopicDescription topic_;
-  std::string key_;
+  SavedValue saved_;
   std::string tag_;
   FileMark mark_;
   std::string columns_;
   std::uint64_t line_ = 0;
   std::set<std::uint64_t> ahead_;  // lines after line_ that are in the topic
   std::vector<std::int64_t> offsets_;
-  std::string saved_;
 };
 
 }  // namespace weir::cli

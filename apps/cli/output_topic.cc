@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -71,11 +70,6 @@ Status check_output(Admin& admin, const ApplicationFolder& application,
     }
   }
   return {};
-}
-
-std::vector<std::string> known_inputs(const ApplicationFolder& application) {
-  Result<ApplicationPlan> plan = read_application_plan(posix_file_system(), application);
-  return plan.ok() ? std::move(plan->input_topics) : std::vector<std::string>();
 }
 
 }  // namespace weir::cli

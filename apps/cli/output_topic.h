@@ -15,7 +15,4 @@ namespace weir::cli {
 Status check_output(Admin& admin, const ApplicationFolder& application,
                     const std::vector<std::string>& inputs, const std::string& output);
 
-// Topics that the application has read; empty when it is new.
-std::vector<std::string> known_inputs(const ApplicationFolder& application);
-
 }  // namespace weir::cli

@@ -6,13 +6,10 @@
 #include "apps/cli/log_handle.h"
 #include "apps/cli/log_wait.h"
 #include "apps/cli/output.h"
-#include "apps/cli/output_topic.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/status_server.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/cli/stored_report.h"
-#include "apps/cli/terminal.h"
-#include "apps/cli/window_text.h"
 #include "apps/lib/import/core/history_config.h"
 #include "apps/lib/input/text/escape.h"
 
@@ -46,7 +43,6 @@ constexpr auto kLingerTime = std::chrono::seconds(5);
 constexpr auto kRebalanceTime = std::chrono::seconds(10);
 // An instance that stops while a shared directory changes its holder stays listed for three seconds.
 constexpr auto kQuietWaitMax = std::chrono::seconds(4);
-constexpr std::size_t kRowsOnTerminal = 20;
 constexpr const char* kMemorySetting = "weir.memory.max.bytes";
 
 class Run {
@@ -55,8 +51,9 @@ class Run {
       : program_(std::move(program)),
         options_(options),
         inputs_(options.other_inputs),
-        start_(options.until_end ? AtOutage::kFail : AtOutage::kWait) {
-    if (!options.input.empty() || program_.table != nullptr) {
+        start_(options.until_end ? AtOutage::kFail : AtOutage::kWait),
+        display_(std::move(program_.display)) {
+    if (!options.input.empty()) {
       inputs_.insert(inputs_.begin(), options.input);
     }
   }
@@ -129,6 +126,10 @@ class Run {
 
   Status execute_on_log() {
     WEIR_TRY_ASSIGN(AppOptions app_options, read_app_options(log_->state_directory()));
+    if (program_.open_registry) {
+      WEIR_TRY_ASSIGN(registry_, program_.open_registry(log_->backend()));
+      app_options.schema_registry = registry_;
+    }
     WEIR_TRY_ASSIGN(const std::unique_ptr<Backend> overlay, make_overlay());
     Backend& backend = overlay != nullptr ? *overlay : log_->backend();
     const ApplicationFolder application{.state_dir = app_options.state_dir,
@@ -145,8 +146,7 @@ class Run {
     const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(app_options);
     std::unique_ptr<App> started;
     const auto start_app = [&]() -> Status {
-      WEIR_TRY(has_output() ? make_topic(options_.output, program_.output_config) : Status());
-      WEIR_TRY(open_view(app_options.state_dir));
+      WEIR_TRY(display_ ? display_->open(log_->backend(), application) : Status());
       WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
       auto attempt = std::make_unique<App>(
           std::move(topology), app_options, backend,
@@ -156,21 +156,23 @@ class Run {
       return {};
     };
     WEIR_TRY(start_.retry(start_app));
-    App& app = *started;
+    return serve(*started, backend.admin(), app_options.state_dir);
+  }
+
+  Status serve(App& app, Admin& admin, const std::string& state_dir) {
     OutputJobs jobs = start_output_jobs(app);
-    WEIR_TRY_ASSIGN(
-        const auto server,
-        StatusServer::open(http_settings_, app_pages(app),
-                           {program_.name, app_options.state_dir, options_.application_id,
-                            options_.common.quiet, log_->metrics()}));
+    WEIR_TRY_ASSIGN(const auto server,
+                    StatusServer::open(http_settings_, app_pages(app),
+                                       {program_.name, state_dir, options_.application_id,
+                                        options_.common.quiet, log_->metrics()}));
     WEIR_TRY_ASSIGN(const auto web, ConsoleServer::open(console_settings_, *log_,
                                                         {.program = program_.name, .app = &app}));
-    Status worked = work(app, backend.admin());
+    Status worked = work(app, admin);
     jobs.steps.request_stop();
     // Instances that end together take the cluster with them, so they read their results first.
     const bool ends_as_node = is_node() && worked.ok() && !stop_;
-    if (ends_as_node && view_) {
-      worked = view_->load();
+    if (ends_as_node && display_) {
+      worked = display_->load();
     }
     Status stopped = app.stop(std::max<Duration>(kDrainTime, app.hand_over_max()));
     if (!stopped.ok() && stopped.error().code() == Errc::kTimedOut) {
@@ -190,15 +192,12 @@ class Run {
     return printed;
   }
 
-  bool has_output() const { return !options_.output.empty() || program_.table != nullptr; }
-
   Status check_topics(Backend& backend, const ApplicationFolder& application) {
-    WEIR_TRY(has_output() ? check_output(backend.admin(), application, inputs_, options_.output)
-                          : Status());
+    WEIR_TRY(display_ ? display_->check(backend, application, inputs_) : Status());
     for (const std::string& input : inputs_) {
       WEIR_TRY(check_input(backend.admin(), application, input));
     }
-    return has_output() ? check_closed_windows(backend, application) : Status();
+    return {};
   }
 
   struct OutputJobs {
@@ -216,45 +215,8 @@ class Run {
 
   bool is_node() const { return options_.common.node.is_set(); }
 
-  // The results of closed windows are only in the output topic.
-  Status check_closed_windows(Backend& backend, const ApplicationFolder& application) const {
-    const Result<ApplicationPlan> plan =
-        read_application_plan(backend, posix_file_system(), application);
-    const auto closes_windows = [this](const ApplicationPlan::Store& store) {
-      return store.name == program_.store && store.schema.is_timed() &&
-             store.schema.retention_ms < kUnlimitedGrace.count();
-    };
-    if (!plan.ok() || !program_.table || std::ranges::none_of(plan->stores, closes_windows)) {
-      return {};
-    }
-    const Result<TopicDescription> output = backend.admin().describe_topic(options_.output);
-    const bool is_missing = !output.ok() && output.error().code() == Errc::kUnknownTopic;
-    if (!is_missing && program_.table->outlives_store()) {
-      return {};
-    }
-    return Error(
-        Errc::kInvalidArgument,
-        fmt::format("the table would lack the windows that application {} has closed, because {}; "
-                    "to compute them again, choose a new --application-id",
-                    application.application_id,
-                    is_missing ? fmt::format("output topic {} does not exist", options_.output)
-                               : "it ran with --grace, which is now omitted"));
-  }
-
-  Status open_view(const std::string& state_dir) {
-    if (!program_.table) {
-      return {};
-    }
-    program_.table->select(rows(), options_.common.format);
-    view_.emplace(log_->backend(),
-                  StoreReader::Options{state_dir, options_.application_id, program_.store},
-                  options_.output, *program_.table, program_.window_end);
-    const bool is_live = stdout_is_terminal() && options_.common.format == Format::kText;
-    return is_live ? view_->follow() : Status();
-  }
-
   Status load_and_print() {
-    Status loaded = view_ ? view_->load() : Status();
+    Status loaded = display_ ? display_->load() : Status();
     if (loaded.ok()) {
       return print();
     }
@@ -265,16 +227,7 @@ class Run {
     return loaded;
   }
 
-  Status print() {
-    if (!view_) {
-      return {};
-    }
-    if (stdout_is_terminal()) {
-      show_picture({});
-    }
-    Output out;
-    return program_.table->print(out);
-  }
+  Status print() { return display_ ? display_->print() : Status(); }
 
   // Keeps this node in the quorum while other instances may be about to finish.
   void linger() {
@@ -291,7 +244,9 @@ class Run {
   // An input that was read before may be gone for now. One that never was is a mistake, which to
   // wait for has no end.
   Status check_input(Admin& admin, const ApplicationFolder& application, const std::string& input) {
-    const std::vector<std::string> known = known_inputs(application);
+    const Result<ApplicationPlan> plan = read_application_plan(posix_file_system(), application);
+    const std::vector<std::string> known =
+        plan.ok() ? plan->input_topics : std::vector<std::string>();
     if (std::ranges::find(known, input) != known.end()) {
       return {};
     }
@@ -301,7 +256,7 @@ class Run {
     // Other processes feed a program that has no file to read.
     if (!program_.open_feeder && stored_ == nullptr && !options_.common.is_cluster() &&
         !admin.describe_topic(input).ok()) {
-      WEIR_TRY(make_topic(input, history_config()));
+      WEIR_TRY(make_input(input));
     }
     if (!known.empty() && !options_.common.quiet) {
       say("{}: application {} previously read {}, and records from {} are added to those results; "
@@ -312,25 +267,8 @@ class Run {
     return {};
   }
 
-  // Says so when it is there with another number of partitions than was asked for.
-  Status make_topic(const std::string& name, const TopicConfig& config) {
-    Admin& admin = log_->admin();
-    // An existing topic must not require the permission to create one.
-    if (!admin.describe_topic(name).ok()) {
-      const Result<TopicDescription> made =
-          admin.create_topic({name, options_.partitions.value_or(1), config});
-      if (made.ok() || made.error().code() != Errc::kTopicExists) {
-        return made.status();
-      }
-    }
-    WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(name));
-    if (!options_.common.quiet &&
-        options_.partitions.value_or(topic.partitions) != topic.partitions) {
-      say("{}: topic {} already exists and keeps its partition count of {}; --partitions applies "
-          "only to new topics (see `weir topic alter`)\n",
-          program_.name, name, topic.partitions);
-    }
-    return {};
+  Status make_input(const std::string& name) {
+    return make_topic(log_->admin(), program_.name, options_, name, history_config());
   }
 
   Status open_feeder() {
@@ -340,7 +278,7 @@ class Run {
     WEIR_TRY_ASSIGN(feeder_, program_.open_feeder(log_->backend()));
     const auto open_producer = [this]() -> Status {
       for (const std::string& input : inputs_) {
-        WEIR_TRY(make_topic(input, history_config()));
+        WEIR_TRY(make_input(input));
       }
       log::ProducerOptions options;
       options.batch_size = 64 << 10;
@@ -458,7 +396,7 @@ class Run {
           return done.status();
         }
       }
-      WEIR_TRY(show_live());
+      WEIR_TRY(display_ ? display_->update() : Status());
       bell_.wait(pause);
       pause =
           std::min<Duration>(pause * 2, drain ? std::chrono::milliseconds(20) : kRedrawInterval);
@@ -493,21 +431,6 @@ class Run {
     return now - began < wait_max;
   }
 
-  std::optional<std::size_t> rows() const {
-    return options_.top || !stdout_is_terminal() ? options_.top : std::optional(kRowsOnTerminal);
-  }
-
-  Status show_live() {
-    if (!view_) {
-      return {};
-    }
-    WEIR_TRY_ASSIGN(const bool changed, view_->update());
-    if (changed) {
-      show_picture(program_.table->top_text());
-    }
-    return {};
-  }
-
   StreamProgram program_;
   const StreamOptions& options_;
   std::vector<std::string> inputs_;
@@ -517,9 +440,10 @@ class Run {
   std::unique_ptr<log::StoredLog> stored_;
   StoredLosses losses_;
   std::unique_ptr<LogHandle> log_;
+  std::shared_ptr<SchemaRegistry> registry_;  // also for the jobs, which end after the application
   std::unique_ptr<Feeder> feeder_;
   std::unique_ptr<log::Producer> producer_;
-  std::optional<ResultView> view_;
+  std::unique_ptr<ResultDisplay> display_;
   std::map<std::string, std::string> http_settings_;
   ConsoleSettings console_settings_;
   Bell bell_;
@@ -551,16 +475,23 @@ Result<AppOptions> override_settings(AppOptions defaults,
   return defaults;
 }
 
-void add_stream_options(CLI::App& app, StreamOptions& options, const std::string& rows) {
-  add_application_options(app, options);
-  app.add_option("--input", options.input, "Input topic")->capture_default_str();
-  app.add_option("--from-dir", options.from_dir,
-                 "Read the input topic from a Kafka or Weir log directory, or from a bucket of "
-                 "tiered topics, without modifying it")
-      ->type_name("FOLDER|URL");
-  app.add_option("--output", options.output, "Output topic")->capture_default_str();
-  app.add_option("--top", options.top,
-                 fmt::format("Maximum number of {} to show (default: 20 on a terminal)", rows));
+Status make_topic(Admin& admin, const std::string& program, const StreamOptions& options,
+                  const std::string& name, const TopicConfig& config) {
+  // An existing topic must not require the permission to create one.
+  if (!admin.describe_topic(name).ok()) {
+    const Result<TopicDescription> made =
+        admin.create_topic({name, options.partitions.value_or(1), config});
+    if (made.ok() || made.error().code() != Errc::kTopicExists) {
+      return made.status();
+    }
+  }
+  WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(name));
+  if (!options.common.quiet && options.partitions.value_or(topic.partitions) != topic.partitions) {
+    say("{}: topic {} already exists and keeps its partition count of {}; --partitions applies "
+        "only to new topics (see `weir topic alter`)\n",
+        program, name, topic.partitions);
+  }
+  return {};
 }
 
 void add_application_options(CLI::App& app, StreamOptions& options) {

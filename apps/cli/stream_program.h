@@ -2,7 +2,6 @@
 
 #include "apps/cli/console_options.h"
 #include "apps/cli/options.h"
-#include "apps/cli/result_view.h"
 
 #include <weir/log/producer.h>
 #include <weir/operators/app.h>
@@ -18,8 +17,7 @@
 #include <thread>
 #include <vector>
 
-// What programs such as word_count and averages share: an input is fed to a topic, an application
-// works on it, and its store is shown as a table.
+// Runs an application as a service: for run_main(), and for the samples.
 
 namespace weir::cli {
 
@@ -41,8 +39,6 @@ struct StreamOptions {
 
 // Adds the options of every application: the log, its settings and its endpoints.
 void add_application_options(CLI::App& app, StreamOptions& options);
-// Adds all the options above, whose present values are the defaults. `rows`: what --top counts.
-void add_stream_options(CLI::App& app, StreamOptions& options, const std::string& rows);
 
 // Sends an input to a topic. Threading: run() on one thread; stop() from any.
 class Feeder {
@@ -73,31 +69,51 @@ class ProgramJobs {
   virtual Status finish(Backend& log, bool has_ended) = 0;
 };
 
+// Shows the results of the application. Threading: confined to the program's thread.
+class ResultDisplay {
+ public:
+  virtual ~ResultDisplay() = default;
+  // Refuses to run, before anything is created. The application reads `inputs` from `backend`.
+  virtual Status check(Backend& /*backend*/, const ApplicationFolder& /*application*/,
+                       const std::vector<std::string>& /*inputs*/) {
+    return {};
+  }
+  // Called before each attempt to start the application. `log` outlives this object.
+  virtual Status open(Backend& log, const ApplicationFolder& application) = 0;
+  // Called several times a second while the application runs.
+  virtual Status update() = 0;
+  // Reads the last results, which print() then shows without the log.
+  virtual Status load() = 0;
+  virtual Status print() = 0;
+};
+
 struct StreamProgram {
   std::string name;
   // Called after the input topic has been created.
   std::function<Result<Topology>(Admin&, const ApplicationFolder&)> topology;
   // Null: nothing is fed.
-  std::function<Result<std::unique_ptr<Feeder>>(Backend&)> open_feeder;
-  std::string store;                   // the store that the table shows
-  std::unique_ptr<ResultTable> table;  // null: results go only to the output topic
-  ResultView::WindowEnd window_end = {};
-  // The default keeps the last value of each key, however old it is.
-  TopicConfig output_config = {{"cleanup.policy", "compact"}};
+  std::function<Result<std::unique_ptr<Feeder>>(Backend&)> open_feeder = {};
+  std::unique_ptr<ResultDisplay> display = {};  // null: results go only to their topics
   // Whether --until-end also closes the open windows and fires the pending timers.
   bool finishes_input = false;
   // The settings that the command line does not give.
   AppOptions defaults = {};
   std::function<Status()> before_commit = {};  // see Environment
   ProgramJobs* jobs = nullptr;
+  // Returns the schema registry that replaces that of `defaults`.
+  std::function<Result<std::shared_ptr<SchemaRegistry>>(Backend&)> open_registry = {};
 };
 
 // Returns `defaults` with the given settings. Errors: as AppOptions::parse().
 Result<AppOptions> override_settings(AppOptions defaults,
                                      const std::map<std::string, std::string>& settings);
 
-// Runs the program until its end (StreamOptions::until_end), a signal or an error, drains it and
-// prints the table; on a terminal the table is drawn anew while it works. Returns the exit code.
+// Creates a topic with the partitions of --partitions, or says that an existing one has others.
+Status make_topic(Admin& admin, const std::string& program, const StreamOptions& options,
+                  const std::string& name, const TopicConfig& config);
+
+// Runs the program until its end (StreamOptions::until_end), a signal or an error, and drains it.
+// Returns the exit code.
 int run_stream_program(StreamProgram program, const StreamOptions& options);
 
 }  // namespace weir::cli

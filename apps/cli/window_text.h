@@ -5,6 +5,7 @@
 #include <weir/runtime/types.h>
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,8 @@ namespace weir::cli {
 // A grace period that accepts records in any order.
 inline constexpr std::chrono::milliseconds kUnlimitedGrace = std::chrono::years(10'000'000);
 
+// A whole number with the unit ms, s, m, min, h, d or w, up to 1000 years; otherwise nullopt.
+std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);
 // Adds an option that takes a positive whole number with the unit s, m, h, d or w.
 CLI::Option* add_duration_option(CLI::App& app, const std::string& name,
                                  std::chrono::milliseconds& value, const std::string& help);

@@ -1,7 +1,7 @@
 // The Nexmark benchmark: generates the events of an auction site and runs queries on them.
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/program.h"
-#include "apps/cli/stream_program.h"
+#include "apps/cli/sample_program.h"
 #include "apps/lib/import/core/history_config.h"
 #include "apps/nexmark/generate_command.h"
 #include "apps/nexmark/queries.h"
@@ -103,14 +103,8 @@ int run_query(int argc, char** argv) {
     query.add(builder, options.output);
     return std::move(builder).build();
   };
-  return cli::run_stream_program({.name = kProgram,
-                                  .topology = topology,
-                                  .open_feeder = {},
-                                  .store = {},
-                                  .table = nullptr,
-                                  .output_config = cli::history_config(),
-                                  .finishes_input = true},
-                                 options);
+  return cli::run_sample({.name = kProgram, .topology = topology, .finishes_input = true},
+                         {.output_config = cli::history_config()}, options);
 }
 
 int run(int argc, char** argv) {

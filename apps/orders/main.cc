@@ -1,6 +1,6 @@
 // Joins orders with payments and customers, and reports the revenue of each region and window.
 #include "apps/cli/program.h"
-#include "apps/cli/stream_program.h"
+#include "apps/cli/sample_program.h"
 #include "apps/cli/window_table.h"
 #include "apps/orders/event_feeder.h"
 #include "apps/orders/events.h"
@@ -82,10 +82,8 @@ int run(int argc, char** argv) {
     payment_partitions = payments.ok() ? payments->partitions : 0;
     return revenue_by_region(topics, options.output, periods, unmatched);
   };
-  cli::StreamProgram program{
-      .name = kProgram,
-      .topology = topology,
-      .open_feeder = {},
+  cli::StreamProgram program{.name = kProgram, .topology = topology};
+  cli::SampleResults results{
       .store = kRevenueStore,
       .table = std::make_unique<cli::WindowTable>(
           cli::WindowTable::Layout{
@@ -94,7 +92,7 @@ int run(int argc, char** argv) {
   if (!files.customers.empty() || !files.orders.empty() || !files.payments.empty()) {
     program.open_feeder = [&](Backend&) { return EventFeeder::open(files, topics); };
   }
-  code = cli::run_stream_program(std::move(program), options);
+  code = cli::run_sample(std::move(program), std::move(results), options);
   if (!options.common.quiet) {
     cli::say_text(unmatched.report(topics.payments, payment_partitions));
   }

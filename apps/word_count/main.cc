@@ -1,7 +1,7 @@
 // Counts words: a text goes to a topic, is split and counted in a store, and the counts go to a
 // topic.
 #include "apps/cli/program.h"
-#include "apps/cli/stream_program.h"
+#include "apps/cli/sample_program.h"
 #include "apps/word_count/pipeline.h"
 #include "apps/word_count/text_feeder.h"
 #include "apps/word_count/word_table.h"
@@ -69,18 +69,16 @@ int run(int argc, char** argv) {
   const auto topology = [&](Admin&, const ApplicationFolder&) -> Result<Topology> {
     return count_words(options.input, options.output, folding);
   };
-  cli::StreamProgram program{.name = kProgram,
-                             .topology = topology,
-                             .open_feeder = {},
-                             .store = store_name(folding),
-                             .table = std::make_unique<WordTable>()};
+  cli::StreamProgram program{.name = kProgram, .topology = topology};
   if (app.count("--threads") == 0) {
     options.threads = program.defaults.num_stream_threads = default_threads(options);
   }
   if (!text.empty()) {
     program.open_feeder = [&](Backend&) { return TextFeeder::open(text, encoding); };
   }
-  return cli::run_stream_program(std::move(program), options);
+  return cli::run_sample(std::move(program),
+                         {.store = store_name(folding), .table = std::make_unique<WordTable>()},
+                         options);
 }
 
 }  // namespace

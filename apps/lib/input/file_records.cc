@@ -55,7 +55,8 @@ class FileRecords {
     if (!how_.type.is_json && !has_text_form(type_.layout)) {
       return Error(Errc::kInvalidArgument,
                    fmt::format("{}: values of type {} cannot be read from a file; use text, a "
-                               "number or a struct with WEIR_JSON",
+                               "number, a struct with WEIR_JSON or AvroSerde, or a Protobuf "
+                               "message that has descriptors",
                                file_.name(), type_.layout));
     }
     WEIR_TRY_ASSIGN(const bool is_csv, reads_csv(extension));
@@ -69,6 +70,8 @@ class FileRecords {
   }
 
  private:
+  bool has_objects() const { return how_.type.is_object || !type_.schema.fields.empty(); }
+
   Result<bool> reads_csv(const std::string& extension) {
     if (!format_.columns.empty() || !format_.records.empty()) {
       return format_.records.empty();
@@ -83,7 +86,7 @@ class FileRecords {
     if (!how_.type.is_object && !how_.type.document.name.empty()) {
       return false;
     }
-    if (extension == ".csv" || extension == ".tsv" || how_.type.document.name.empty()) {
+    if (extension == ".csv" || extension == ".tsv" || !has_objects()) {
       return extension == ".csv" || extension == ".tsv";
     }
     WEIR_TRY_ASSIGN(const bool is_json, starts_like_json(file_, format_));
@@ -92,7 +95,7 @@ class FileRecords {
 
   SchemaLayout csv_layout() const {
     if (!how_.type.is_object) {
-      return {};
+      return type_.schema;
     }
     SchemaLayout layout = struct_layout(how_.type.document);
     if (!type_.key_member.empty() &&
@@ -116,7 +119,7 @@ class FileRecords {
   LineInput::Options line_options() const {
     using Content = LineInput::Content;
     const Content lines = type_.layout == "bytes" ? Content::kBytes : Content::kText;
-    LineInput::Options options{how_.type.is_object ? Content::kObjects : lines, kLineBytesMax};
+    LineInput::Options options{has_objects() ? Content::kObjects : lines, kLineBytesMax};
     for (const SchemaField& field : csv_layout().fields) {
       options.members.push_back(field.name);
     }
@@ -144,9 +147,14 @@ class FileRecords {
 Status read_file_records(const std::string& path, const RecordType& type, const FileFormat& format,
                          Notices& notices, const Decoding& decoding) {
   WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> file, open_input(path, format));
-  notices.set_file(file->name());
+  return read_file_records(*file, path, type, format, notices, decoding);
+}
+
+Status read_file_records(InputFile& file, const std::string& path, const RecordType& type,
+                         const FileFormat& format, Notices& notices, const Decoding& decoding) {
+  notices.set_file(file.name());
   const Status read =
-      FileRecords(*file, type, format, notices).read(content_extension(path), decoding);
+      FileRecords(file, type, format, notices).read(content_extension(path), decoding);
   // Whatever is wrong with the content is rejected input, not a wrong option or damaged data.
   return read.ok() || read.error().code() == Errc::kIo || read.error().code() == Errc::kNoSpace
              ? read

@@ -148,6 +148,7 @@ std::unique_ptr<FollowedFile::Handle> FollowedFile::find_rotated(Rotation rotati
 }
 
 Result<FollowedFile::Event> FollowedFile::poll() {
+  is_at_end_ = false;
   if (!file_) {
     return check_path();
   }
@@ -167,6 +168,9 @@ Result<FollowedFile::Event> FollowedFile::poll() {
     mark_.inode = status.st_ino;
     mark_.modified_ns = modified_ns(status);
   }
+  struct stat named{};
+  is_at_end_ = read_.size() >= static_cast<std::uint64_t>(status.st_size) &&
+               ::stat(path_.c_str(), &named) == 0 && named.st_ino == status.st_ino;
   return Event::kData;
 }
 
@@ -225,6 +229,7 @@ Status FollowedFile::find_skipped(std::uint64_t named_inode) {
 Result<FollowedFile::Event> FollowedFile::check_path() {
   std::unique_ptr<Handle> named = Handle::open(path_.c_str());
   if (!named) {
+    is_at_end_ = true;
     return errno == ENOENT ? Result<Event>(Event::kIdle) : Result<Event>(read_error());
   }
   WEIR_TRY_ASSIGN(const bool matches, named->matches(mark_));
@@ -236,6 +241,7 @@ Result<FollowedFile::Event> FollowedFile::check_path() {
     current_ns_ = modified_ns(status);
     waits_ = 0;
     stalled_waits_ = 0;
+    is_at_end_ = read_.size() >= static_cast<std::uint64_t>(status.st_size);
     return Event::kIdle;
   }
   if (!file_) {
@@ -246,6 +252,7 @@ Result<FollowedFile::Event> FollowedFile::check_path() {
   }
   WEIR_TRY_ASSIGN(const bool should_wait, should_wait_for(*named));
   if (should_wait) {
+    is_at_end_ = status.st_size == 0;
     return Event::kIdle;
   }
   WEIR_TRY(find_skipped(status.st_ino));

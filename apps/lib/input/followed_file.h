@@ -53,6 +53,8 @@ class FollowedFile {
   Result<Event> poll();
   std::string_view bytes() const { return chunk_; }
   const FileMark& mark() const { return mark_; }
+  // Whether everything that has been written so far, under any name, was read by the last poll.
+  bool is_at_end() const { return is_at_end_; }
   // After kReplaced: files that seem to have been written between the old file and the new one.
   const std::vector<std::string>& skipped() const { return skipped_; }
 
@@ -75,6 +77,7 @@ class FollowedFile {
   int waits_ = 0;            // for the writer of a replacement
   int stalled_waits_ = 0;    // since a partial copy of the old content last changed
   std::uint64_t replacement_size_ = 0;
+  bool is_at_end_ = false;
 };
 
 }  // namespace weir::cli

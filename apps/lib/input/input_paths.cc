@@ -114,14 +114,18 @@ Result<std::vector<std::string>> InputPaths::add(const std::string& path,
   return files;
 }
 
-Result<std::unique_ptr<InputFile>> open_input(const std::string& path, const FileFormat& format) {
-  WEIR_TRY_ASSIGN(std::unique_ptr<InputFile> file, InputFile::open(path, "input"));
+void choose_decompression(InputFile& file, const FileFormat& format) {
   if (format.encoding == kBinaryEncoding) {
-    file->keep_compression();
+    file.keep_compression();
   }
   if (format.decompression_mib > 0) {
-    file->limit_window(format.decompression_mib);
+    file.limit_window(format.decompression_mib);
   }
+}
+
+Result<std::unique_ptr<InputFile>> open_input(const std::string& path, const FileFormat& format) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<InputFile> file, InputFile::open(path, "input"));
+  choose_decompression(*file, format);
   return file;
 }
 

@@ -38,7 +38,9 @@ class InputPaths {
   std::map<std::string, std::string> originals_;  // by the path without its compression
 };
 
-// Opens a file with the decompression that `format` asks for. Errors: as InputFile::open().
+// Applies the decompression that `format` asks for. Call it before the first read.
+void choose_decompression(InputFile& file, const FileFormat& format);
+// Opens a file with that decompression. Errors: as InputFile::open().
 Result<std::unique_ptr<InputFile>> open_input(const std::string& path, const FileFormat& format);
 
 // The extension of a file in lower case, such as ".csv", without that of its compression.

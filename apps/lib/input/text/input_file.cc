@@ -62,7 +62,16 @@ Result<std::unique_ptr<InputFile>> InputFile::open(const std::string& path, std:
       new InputFile(descriptor, stop_event, standard_input ? "stdin" : escaped(path), at_end));
 }
 
+std::unique_ptr<InputFile> InputFile::of(Feed& feed, std::string name) {
+  std::unique_ptr<InputFile> file(new InputFile(-1, -1, std::move(name), AtEnd::kEnd));
+  file->feed_ = &feed;
+  return file;
+}
+
 InputFile::~InputFile() {
+  if (feed_ != nullptr) {
+    return;
+  }
   if (descriptor_ != STDIN_FILENO) {
     ::close(descriptor_);
   }
@@ -84,6 +93,9 @@ bool InputFile::is_idle_for(int timeout_ms) const {
   pollfd waits[] = {{stop_event_, POLLIN, 0}, {descriptor_, POLLIN, 0}};
   if (!peeked_.empty() || !compressed_.empty() || may_have_output_) {
     return false;
+  }
+  if (feed_ != nullptr) {
+    return feed_->is_idle();
   }
   const int ready = ::poll(waits, 2, timeout_ms);
   return ready == 0 || (ready < 0 && errno == EINTR);
@@ -122,6 +134,11 @@ Result<bool> InputFile::wait(int timeout_ms, bool for_input) const {
 }
 
 Result<std::string_view> InputFile::read_stored() {
+  if (feed_ != nullptr) {
+    WEIR_TRY_ASSIGN(const std::string_view chunk, feed_->read());
+    at_end_ = chunk.empty();
+    return chunk;
+  }
   for (;;) {
     WEIR_TRY_ASSIGN(const bool go_on, wait(-1, true));
     if (!go_on) {

@@ -28,6 +28,19 @@ class InputFile {
   // Errors: kNotFound, kInvalidArgument (a directory), kIo.
   static Result<std::unique_ptr<InputFile>> open(const std::string& path, std::string_view what,
                                                  AtEnd at_end = AtEnd::kEnd);
+  // Supplies the bytes in place of a descriptor.
+  class Feed {
+   public:
+    // As InputFile::read(). It ends the input with an error if the last bytes are no whole line.
+    virtual Result<std::string_view> read() = 0;
+    // Whether read() would wait or fail.
+    virtual bool is_idle() = 0;
+
+   protected:
+    ~Feed() = default;
+  };
+  // `feed` outlives the result, on which stop() has no effect.
+  static std::unique_ptr<InputFile> of(Feed& feed, std::string name);
   ~InputFile();
   InputFile(const InputFile&) = delete;
   InputFile& operator=(const InputFile&) = delete;
@@ -75,6 +88,7 @@ class InputFile {
   const std::string name_;
   const std::int64_t begin_;  // -1: no regular file
   const bool waits_at_end_;
+  Feed* feed_ = nullptr;
   bool at_end_ = false;
   bool is_detected_ = false;
   bool may_have_output_ = false;  // the decompressor filled its last chunk
