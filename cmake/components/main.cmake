@@ -14,5 +14,6 @@ endif()
 file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
 weir_library(main DEPENDS weir export import SOURCES ${main_sources}
   HEADERS apps/lib/main/include/weir/main.h
-          apps/lib/main/include/weir/main/jobs.h apps/lib/main/include/weir/main/replay.h
-  BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)
+          apps/lib/main/include/weir/main/jobs.h apps/lib/main/include/weir/main/program.h
+          apps/lib/main/include/weir/main/replay.h
+  BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli weir::registry TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)

@@ -1,4 +1,4 @@
-set(protos shop/money shop/order)
+set(protos shop/money shop/order shop/tick)
 list(TRANSFORM protos REPLACE ".+" "${CMAKE_CURRENT_SOURCE_DIR}/protos/\\0.proto" OUTPUT_VARIABLE proto_files)
 list(TRANSFORM protos APPEND .pb.cc OUTPUT_VARIABLE proto_sources)
 list(TRANSFORM protos APPEND .pb.h OUTPUT_VARIABLE proto_headers)

@@ -22,7 +22,8 @@ std::size_t element_count(std::string_view layout) {
 }
 
 bool has_named_members(std::string_view layout) {
-  return layout.starts_with("json") && !layout.starts_with("json<map");
+  return (layout.starts_with("json") && !layout.starts_with("json<map")) ||
+         layout.starts_with("protobuf<") || layout.starts_with("avro<");
 }
 
 // value_json() would round the numbers in JSON. A zero starts a schema id.

@@ -67,15 +67,38 @@ void check_printing_options(const CLI::App& app, const FileOptions& options) {
   if (options.prints_csv && app.count("--compare") > 0) {
     throw CLI::ExcludesError("--compare", "--output-format csv");
   }
-  for (const char* const name :
+  for (const std::string name :
        {"--allow-loss", "--from-time", "--to-time", "--print-store", "--readable"}) {
-    if (!prints && app.count(name) > 0) {
+    const bool suits_follow = name == "--readable" || (name == "--allow-loss" && !names_log(app));
+    if (!prints && app.count(name) > 0 && (options.follow.empty() || !suits_follow)) {
       throw CLI::RequiresError(name, "--read or --replay");
     }
   }
 }
 
+void add_follow_option(CLI::App& app, FileOptions& options) {
+  app.add_option_function<std::string>(
+         "--follow", [&options](const std::string& file) { options.follow = {file}; },
+         "Run on the lines of this growing file or pipe (- is stdin) as they arrive, and print "
+         "each result at once; with --data or --bootstrap-server, a file resumes after a restart")
+      ->type_name("[TOPIC=]FILE")
+      ->excludes("--read", "--load");
+}
+
+void check_follow_options(const CLI::App& app) {
+  for (const std::string name : {"--partitions", "--console", "--http", "--listen",
+                                 "--server-config", "--cluster-id", "--state-dir"}) {
+    if (app.count("--follow") > 0 && app.count(name) > 0 && !names_log(app)) {
+      throw CLI::RequiresError(name + " with --follow", "--data or --bootstrap-server");
+    }
+  }
+}
+
 }  // namespace
+
+bool names_log(const CLI::App& app) {
+  return app.count("--data") + app.count("--bootstrap-server") > 0;
+}
 
 void add_file_options(CLI::App& app, FileOptions& options) {
   CLI::Option* const read =
@@ -90,6 +113,7 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                      "--until-end or --finish is given; repeatable")
           ->type_name("[TOPIC=]FILE")
           ->excludes(read);
+  add_follow_option(app, options);
   std::vector<CLI::Option*> dependent = cli::add_format_options(app, options.format);
   dependent.push_back(
       app.add_option("--key", options.keys,
@@ -130,8 +154,9 @@ void add_file_options(CLI::App& app, FileOptions& options) {
       });
   app.callback([&app, &options, dependent, read, load] {
     check_printing_options(app, options);
+    check_follow_options(app);
     for (const CLI::Option* const option : dependent) {
-      if (option->count() > 0 && read->count() + load->count() == 0) {
+      if (option->count() > 0 && read->count() + load->count() == 0 && options.follow.empty()) {
         throw CLI::RequiresError(option->get_name(), "--read or --load");
       }
     }
@@ -146,7 +171,8 @@ Result<std::vector<InputSource>> input_sources(const FileOptions& options,
     members[key.first] = key.second;
   }
   std::vector<InputSource> sources;
-  for (const std::string& argument : options.read.empty() ? options.load : options.read) {
+  const std::vector<std::string>& whole = options.read.empty() ? options.load : options.read;
+  for (const std::string& argument : whole.empty() ? options.follow : whole) {
     WEIR_TRY_ASSIGN(const TopicAndText given, split_topic(argument, topics));
     InputSource source{FileInput(given.first, given.second), members[given.first]};
     if (!source.key_member.empty()) {

@@ -9,10 +9,11 @@
 
 namespace weir::main_program {
 
-// The options of --read and --load.
+// The options of --read, --load and --follow.
 struct FileOptions {
   std::vector<std::string> read;
   std::vector<std::string> load;
+  std::vector<std::string> follow;  // at most one
   std::vector<std::string> keys;
   std::vector<std::string> columns;
   std::vector<std::string> records;
@@ -28,7 +29,10 @@ struct FileOptions {
 // Call it between cli::add_application_options() and add_replay_options(). `options` outlives `app`.
 void add_file_options(CLI::App& app, FileOptions& options);
 
-// The files of --read or --load. Errors: kInvalidArgument.
+// Whether the parsed command line has --data or --bootstrap-server.
+bool names_log(const CLI::App& app);
+
+// The files of --read, --load or --follow. Errors: kInvalidArgument.
 Result<std::vector<InputSource>> input_sources(const FileOptions& options,
                                                const internal::UserTopics& topics);
 

@@ -1,5 +1,7 @@
 #include "apps/lib/main/file_plan.h"
 
+#include "apps/lib/main/trial_registry.h"
+
 #include <weir/operators/internal/lanes_settings.h>
 
 #include <algorithm>
@@ -10,6 +12,13 @@ namespace weir::main_program {
 Result<FilePlan> plan_files(const std::string& directory, const Topology& topology,
                             const std::vector<InputSource>& sources, AppOptions options,
                             const Selection& selection) {
+  if (options.schema_registry == nullptr || is_trial_registry(options.schema_registry.get())) {
+    // The schemas of this run are the only ones.
+    options.serde_settings.erase("auto.register.schemas");
+    options.serde_settings.erase("use.latest.version");
+    options.schema_registry =
+        options.schema_registry != nullptr ? options.schema_registry : make_memory_registry();
+  }
   WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options)));
   if (trial.topics.has_lanes) {
     const bool has_event_times = std::ranges::any_of(

@@ -27,6 +27,8 @@ void warn_of_future(const SortedInput& input, const AppOptions& options, cli::No
   }
 }
 
+}  // namespace
+
 // The group does not exist before the application's first start.
 Result<std::optional<std::string>> name_if_running(Admin& admin, const std::string& application) {
   const Result<GroupDescription> group = admin.describe_group(application);
@@ -36,8 +38,6 @@ Result<std::optional<std::string>> name_if_running(Admin& admin, const std::stri
   const bool is_running = group.ok() && !group->members.empty();
   return is_running ? std::optional<std::string>(application) : std::optional<std::string>();
 }
-
-}  // namespace
 
 Status create_missing_topics(Admin& admin, const std::map<std::string, TopicConfig>& topics,
                              std::int32_t partitions) {
@@ -62,7 +62,8 @@ FileLoad::FileLoad(const std::string& program, const internal::UserTopics& topic
       memory_limit_(settings.memory_max_bytes),
       notices_(notices_of(program, topics, options.common)),
       input_(topics, settings, {system_clock().now(), 0}, notices_),
-      has_ordered_topics_(topics.has_ordered_topics) {}
+      topics_(topics),
+      serdes_{nullptr, settings.serde_settings} {}
 
 Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
                                                  const Topology& topology, AppOptions defaults,
@@ -86,17 +87,18 @@ Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
   return load;
 }
 
-Status FileLoad::run_alone() {
+Status FileLoad::run_alone(ProgramRegistry& registry) {
   const cli::StopSignal signal([this] { stop(); });
   WEIR_TRY_ASSIGN(const auto log, cli::LogHandle::open(options_.common, cli::Access::kCreate));
-  const Status loaded = run_on(*log);
+  const Status loaded = run_on(*log, registry);
+  serdes_.schema_registry.reset();
   const Status closed = log->close();
   return loaded.ok() ? closed : loaded;
 }
 
-Status FileLoad::run_on(cli::LogHandle& log) {
+Status FileLoad::run_on(cli::LogHandle& log, ProgramRegistry& registry) {
   WEIR_TRY(log.wait_until_ready([this] { return stop_.load(); }));
-  WEIR_TRY(open(log.admin()));
+  WEIR_TRY(open(log.backend(), registry));
   log::ProducerOptions options;
   options.batch_size = 64 << 10;
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
@@ -106,7 +108,9 @@ Status FileLoad::run_on(cli::LogHandle& log) {
   return sent.ok() ? closed : sent;
 }
 
-Status FileLoad::open(Admin& admin) {
+Status FileLoad::open(Backend& log, ProgramRegistry& registry) {
+  WEIR_TRY_ASSIGN(serdes_.schema_registry, registry.open(log));
+  Admin& admin = log.admin();
   admin_ = &admin;
   std::int64_t partitions = 0;
   for (const auto& [topic, totals] : input_.totals()) {
@@ -114,7 +118,7 @@ Status FileLoad::open(Admin& admin) {
                                    options_.partitions.value_or(1)));
     WEIR_TRY_ASSIGN(const TopicDescription found, admin.describe_topic(topic));
     partitions += totals.has_keys ? found.partitions : 1;
-    if (has_ordered_topics_ && totals.has_keys && found.partitions > 1) {
+    if (topics_.has_ordered_topics && totals.has_keys && found.partitions > 1) {
       numbered_topics_.insert(topic);
     }
   }
@@ -134,7 +138,9 @@ Status FileLoad::run(log::Producer& producer, const std::string& /*topic*/) {
     WEIR_TRY_ASSIGN(cli::Backfill backfill,
                     cli::Backfill::open(*admin_, producer, notices_,
                                         {topic, files_.keeps_order ? 0 : totals.bytes}));
-    targets.emplace(topic, Target{std::move(backfill)});
+    targets.emplace(
+        topic, Target{std::move(backfill),
+                      std::make_unique<TopicRecords>(topic, topics_.inputs.at(topic), serdes_)});
   }
   Status sent = input_.drain([&](const SortedInput::Record& record) {
     return send(producer, targets.at(record.topic), record);
@@ -198,7 +204,10 @@ Status FileLoad::send(log::Producer& producer, Target& target, const SortedInput
     internal::add_row_number(target.ties, headers);
   }
   ++target.ties;
-  WEIR_TRY(target.backfill.send({record.topic, {}, record.key, record.value, time_, headers.view()},
+  NullableBytes key = record.key;
+  NullableBytes value = record.value;
+  WEIR_TRY(target.records->convert(key, value, headers));
+  WEIR_TRY(target.backfill.send({record.topic, {}, key, value, time_, headers.view()},
                                 target.sent_bytes));
   target.sent_bytes += std::max<std::size_t>(record.value.size(), 1);
   ++written_;

@@ -79,13 +79,16 @@ Result<ReplayedLog> open_replayed_log(const std::string& program, const Topology
 
 Result<int> run_replay_command(const std::string& program, const Topology& topology,
                                AppOptions defaults, const cli::StreamOptions& options,
-                               const FileOptions& files, const ReplayFlags& flags) {
-  WEIR_TRY_ASSIGN(AppOptions settings, given_settings(std::move(defaults), options));
-  settings.application_id = options.application_id;
-  const MemoryBudget::Limit memory_limit(settings.memory_max_bytes);
+                               const FileOptions& files, const ReplayFlags& flags,
+                               ProgramRegistry& registry) {
+  WEIR_TRY_ASSIGN(AppOptions given, given_settings(std::move(defaults), options));
+  const MemoryBudget::Limit memory_limit(given.memory_max_bytes);
   const internal::UserTopics topics = internal::user_topics(topology);
   const cli::Notices notices = notices_of(program, topics, options.common);
   WEIR_TRY_ASSIGN(const ReplayedLog log, open_replayed_log(program, topology, options));
+  AppOptions settings = std::move(given);  // its registry must not outlive the log
+  settings.application_id = options.application_id;
+  WEIR_TRY_ASSIGN(settings.schema_registry, registry.open_trial(log.backend()));
   ReplayProgress progress(program, options.common.quiet);
   const bool is_bucket = log.folder != nullptr && log.folder->is_bucket();
   WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,

@@ -55,13 +55,13 @@ void add_replay_options(CLI::App& app, ReplayFlags& flags, cli::StreamOptions& o
       app.add_flag("--replay", flags.replays,
                    "Run on the stored history of the input topics and print the results, without "
                    "changing anything")
-          ->excludes("--read", "--load", "--until-end", "--finish", "--partitions", "--console",
-                     "--http", "--listen", "--server-config", "--cluster-id");
+          ->excludes("--read", "--load", "--follow", "--until-end", "--finish", "--partitions",
+                     "--console", "--http", "--listen", "--server-config", "--cluster-id");
   app.add_option("--from-dir", options.from_dir,
                  "Read the input topics from a Kafka or Weir log directory, or from a bucket of "
                  "tiered topics, without modifying it")
       ->type_name("FOLDER|URL")
-      ->excludes("--read", "--load");
+      ->excludes("--read", "--load", "--follow");
   add_time_option(app, "--from-time", flags.selection.times.from, time_zone,
                   "Print only the results from this event time on, such as 2026-03-02T09:00:00Z; "
                   "with --replay or --read");

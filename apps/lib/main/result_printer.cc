@@ -8,6 +8,7 @@
 #include "apps/lib/main/record_order.h"
 
 #include <weir/runtime/json_text.h>
+#include <weir/state/schemas/compiled_schema.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -54,28 +55,12 @@ bool is_plain_key(const ResultForm& form, NullableBytes key) {
 
 Status print_results(OrderedRun& run, const ResultForms& forms, cli::Format format) {
   cli::Output out;
-  const bool is_json = format == cli::Format::kJson;
+  const auto column =
+      run.outputs.size() > 1 ? ResultLines::Name::kColumn : ResultLines::Name::kOmitted;
   for (auto& [name, output] : run.outputs) {
-    const ResultForm& form = forms.at(name);
-    std::string line = run.outputs.size() > 1 ? name + "\t" : "";
-    if (is_json) {
-      line = fmt::format(R"({{"topic":{},"key":)", json_string(name));
-    }
-    WEIR_TRY(output.drain([&, start = line.size()](const RecordView& record) {
-      line.erase(start);
-      if (is_json) {
-        (line += form.key_json(record.key)) += R"(,"value":)";
-        (line += form.value_json(record.value)) += R"(,"timestamp":)";
-        (line += form.timestamp_json(record.timestamp)) += '}';
-      } else {
-        if (is_plain_key(form, record.key)) {
-          line += record.key.view();
-        } else {
-          append_columns(form.key_json(record.key), line);
-        }
-        append_columns(form.value_json(record.value), line += '\t');
-      }
-      out.write(line += '\n');
+    ResultLines lines(name, forms.at(name), format, column);
+    WEIR_TRY(output.drain([&](const RecordView& record) {
+      out.write(lines.of(record));
       return !out.broken();
     }));
   }
@@ -154,12 +139,46 @@ void begin_printing() {
 
 }  // namespace
 
+ResultLines::ResultLines(const std::string& name, ResultForm form, cli::Format format, Name column)
+    : form_(std::move(form)), is_json_(format == cli::Format::kJson) {
+  if (is_json_) {
+    line_ = fmt::format(R"({{"topic":{},"key":)", json_string(name));
+  } else if (column == Name::kColumn) {
+    line_ = name + "\t";
+  }
+  start_ = line_.size();
+}
+
+const std::string& ResultLines::of(const RecordView& record) {
+  line_.erase(start_);
+  if (is_json_) {
+    (line_ += form_.key_json(record.key)) += R"(,"value":)";
+    (line_ += form_.value_json(record.value)) += R"(,"timestamp":)";
+    (line_ += form_.timestamp_json(record.timestamp)) += '}';
+  } else {
+    if (is_plain_key(form_, record.key)) {
+      line_ += record.key.view();
+    } else {
+      append_columns(form_.key_json(record.key), line_);
+    }
+    append_columns(form_.value_json(record.value), line_ += '\t');
+  }
+  return line_ += '\n';
+}
+
+ResultPrinter::ResultPrinter(std::string program, const AppOptions& settings,
+                             const cli::CommonOptions& common, const FileOptions& files)
+    : program_(std::move(program)), settings_(settings), common_(common), files_(files) {
+  internal::enable_message_text();
+}
+
 // Empty if the program or its settings have asked for such records to be dropped.
 std::string_view ResultPrinter::remedy_for_loss(const std::string& reason) const {
-  const bool reads_files = !files_.read.empty();
+  const bool reads_files = !files_.read.empty() || !files_.follow.empty();
   if (reason == "late") {
-    return files_.keeps_order ? "omit --as-written or raise the grace period"
-                              : "raise the grace period";
+    return files_.keeps_order && files_.follow.empty()
+               ? "omit --as-written or raise the grace period"
+               : "raise the grace period";
   }
   if (reason == "dead_letter") {
     return reads_files ? "correct the rows or the handler" : "correct the handler";

@@ -1,6 +1,7 @@
 #include "apps/lib/main/row_decoder.h"
 
 #include "apps/lib/input/member_key.h"
+#include "apps/lib/main/topic_records.h"
 
 #include <weir/runtime/murmur2.h>
 #include <weir/state/internal/packed_row.h>
@@ -119,10 +120,10 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
       if (add_key(line, *value, key_member_.json)) {
         line.time_error.ok() ? add_row(line, object) : add_text(line);
       }
-    } else if (add_key(line, *value, {})) {
+    } else if (owner_.schema_ ? add_converted(line, *value) : add_key(line, *value, {})) {
       if (probe_) {
-        set_time(line, probe_({line.key, *value, Offset(0), 0, {}}, owner_.partition_,
-                              &owner_.options_.serdes));
+        set_time(line, probe_({line.key, line.value, Offset(0), 0, {}}, owner_.partition_,
+                              owner_.serdes_));
       }
       add_text(line);
     }
@@ -187,6 +188,20 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
     bytes_ += line.key.view_or_empty();
     return line.problem.ok();
   }
+  // A file can omit a field that has its default, so the key comes from the converted value.
+  bool add_converted(InputLine& line, std::string_view json) {
+    converted_.clear();
+    json_.clear();
+    line.problem = owner_.schema_->from_json(json, converted_);
+    if (line.problem.ok() && !key_member_.name.empty()) {
+      line.problem = owner_.schema_->to_json(converted_, json_);
+    }
+    if (!line.problem.ok() || !add_key(line, json_, {})) {
+      return false;
+    }
+    line.value = converted_;
+    return true;
+  }
   void add_text(const InputLine& line) { bytes_ += line.value; }
 
   void add_row(InputLine& line, void* object) {
@@ -220,6 +235,8 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
   std::vector<InputLine> lines_;
   std::string bytes_;  // the key and the value of each line without a problem
   std::string key_;
+  std::string converted_;
+  std::string json_;
   std::size_t delivered_ = 0;
   std::size_t delivered_bytes_ = 0;
 };
@@ -227,6 +244,8 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
 RowDecoder::RowDecoder(const Options& options)
     : options_(options),
       partition_{{options.source.file.topic, PartitionId(0)}},
+      schema_(internal::CompiledSchema::of(options.topic.value_layout)),
+      serdes_(has_registry_serde(options.topic) ? nullptr : &options.serdes),
       is_described_(options.topic.has_packed_rows || is_described(options.topic.value_layout)),
       reads_rows_(is_described_ && options.topic.row_type.shape != nullptr),
       keeps_objects_(reads_rows_ && options.topic.has_own_time_function &&
@@ -237,6 +256,18 @@ RowDecoder::RowDecoder(const Options& options)
                                   : options.topic.has_own_time_function || has_own_key_ ||
                                         (!is_described_ && options.threads == 1)),
       time_(options.topic.row_time) {}
+
+cli::RecordType RowDecoder::record_type() const {
+  const internal::UserTopic& topic = options_.topic;
+  if (schema_.has_value()) {
+    return {"json",
+            options_.source.key_member,
+            topic.key_layout,
+            {schema_->format, schema_->fields, {}}};
+  }
+  return {internal::json_reading_layout(topic.value_layout, topic.row_type.shape),
+          options_.source.key_member, topic.key_layout};
+}
 
 cli::Decoding RowDecoder::decoding(Take take) const {
   const std::size_t decoders = is_described_ || probes_in_turn_ ? SIZE_MAX : options_.threads;
@@ -264,8 +295,7 @@ void RowDecoder::finish(InputLine& line, Offset offset, Timestamp timestamp) {
   if (line.object != nullptr) {
     take_time(line, time_, line.object);
   } else if (probes_in_turn_ && probe_ && line.time_error.ok()) {
-    set_time(line,
-             probe_({line.key, line.value, offset, timestamp, {}}, partition_, &options_.serdes));
+    set_time(line, probe_({line.key, line.value, offset, timestamp, {}}, partition_, serdes_));
   }
 }
 

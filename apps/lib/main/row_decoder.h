@@ -1,13 +1,15 @@
 #pragma once
 
-#include "apps/lib/input/row_pipeline.h"
+#include "apps/lib/input/file_records.h"
 
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
+#include <weir/state/schemas/compiled_schema.h>
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -57,6 +59,8 @@ class RowDecoder {
 
   explicit RowDecoder(const Options& options);
 
+  // What the reader of the file has to supply.
+  cli::RecordType record_type() const;
   // `take` gets the lines in order, and calls finish() for each that has no problem.
   cli::Decoding decoding(Take take) const;
   // The line's key is valid until the next call.
@@ -68,6 +72,8 @@ class RowDecoder {
 
   const Options options_;
   const internal::ProbedPartition partition_;
+  const std::optional<internal::CompiledSchema> schema_;  // by which a line of JSON becomes a value
+  const SerdeEnvironment* const serdes_;  // for the probe; null if the rows get schema ids later
   const bool is_described_;
   const bool reads_rows_;     // Weir alone reads the type
   const bool keeps_objects_;  // for the program's timestamp function

@@ -2,6 +2,8 @@
 
 #include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/replay.h"
+#include "apps/lib/main/topic_records.h"
+#include "apps/lib/main/trial_registry.h"
 
 #include <weir/log/internal/topic_overlay.h>
 #include <weir/runtime/internal/temporary_directory.h>
@@ -103,23 +105,11 @@ class FileJob {
       }
     }
     for (const auto& [name, totals] : input_.totals()) {
-      if (!topics_.has_indirect_lanes) {
+      if (!topics_.has_indirect_lanes && !has_registry_serde(topics_.inputs.at(name))) {
         topics.add(name, counts.at(name), input_.take_unchanged(name));
       }
     }
-    WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, log_.make_sink({}));
-    std::map<const std::string*, SinkTopicInfo> opened;
-    WEIR_TRY(input_.drain([&](const SortedInput::Record& record) -> Status {
-      if (!opened.contains(&record.topic)) {
-        WEIR_TRY_ASSIGN(opened[&record.topic], sink->open_topic(record.topic));
-      }
-      Headers headers;
-      if (topics_.has_indirect_lanes) {
-        headers.add(kRowHeader, ByteView(std::to_string(record.timestamp - first_time_)));
-      }
-      const RecordRef sent{record.key, record.value, record.timestamp, headers.view()};
-      return sink->send(opened[&record.topic].handle, record.partition, {&sent, 1});
-    }));
+    WEIR_TRY(write_rows());
     for (const auto& [name, totals] : input_.totals()) {
       for (std::int32_t i = 0; i < counts.at(name); ++i) {
         WEIR_TRY_ASSIGN(const PartitionOffsets offsets, topics.offsets({name, PartitionId(i)}));
@@ -127,6 +117,38 @@ class FileJob {
       }
     }
     return {};
+  }
+
+  Status write_rows() {
+    WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, log_.make_sink({}));
+    const std::string* topic = nullptr;
+    SinkTopicInfo opened;
+    std::map<const std::string*, TopicRecords> converters;
+    TopicRecords* converter = nullptr;
+    return input_.drain([&](const SortedInput::Record& record) -> Status {
+      if (std::exchange(topic, &record.topic) != &record.topic) {
+        WEIR_TRY_ASSIGN(opened, sink->open_topic(*topic));
+        converter =
+            &converters.try_emplace(topic, *topic, topics_.inputs.at(*topic), trial_.serdes())
+                 .first->second;
+      }
+      Headers headers;
+      if (topics_.has_indirect_lanes) {
+        headers.add(kRowHeader, ByteView(std::to_string(record.timestamp - first_time_)));
+      }
+      RecordRef sent{record.key, record.value, record.timestamp, {}};
+      WEIR_TRY(converter->convert(sent.key, sent.value, headers));
+      sent.headers = headers.view();
+      return sink->send(opened.handle, record.partition, {&sent, 1});
+    });
+  }
+
+  // The ids of a registry in memory mean nothing after the run.
+  bool has_own_schema_ids() const {
+    const auto has_ids = [](const auto& output) { return has_registry_serde(output.second); };
+    return is_trial_registry(trial_.options.schema_registry.get()) &&
+           (std::ranges::any_of(topics_.outputs, has_ids) ||
+            has_registry_serde(topics_.chosen_outputs.value_or(internal::UserTopic())));
   }
 
   Result<OrderedRun> process(Trial trial, const Selection& selection) {
@@ -138,7 +160,7 @@ class FileJob {
       WEIR_TRY_ASSIGN(cut_log, log::overlay_topics(*history, log_));
     }
     TransientRun run(std::move(trial), cut_log != nullptr ? *cut_log : log_, log_,
-                     {std::bind_front(&FileJob::trace, this)});
+                     {std::bind_front(&FileJob::trace, this), {}, has_own_schema_ids()});
     return run_selection(run, selection, history.get(), notices_);
   }
 

@@ -4,9 +4,12 @@
 #include "apps/lib/import/core/history_config.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/file_plan.h"
+#include "apps/lib/main/follow_command.h"
+#include "apps/lib/main/follow_service.h"
 #include "apps/lib/main/job_runner.h"
 #include "apps/lib/main/load_command.h"
 #include "apps/lib/main/program_end.h"
+#include "apps/lib/main/program_parts.h"
 #include "apps/lib/main/read_command.h"
 #include "apps/lib/main/replay_command.h"
 #include "apps/lib/main/run_files.h"
@@ -77,6 +80,11 @@ struct CommandLine {
   std::vector<std::string> renames;
   bool resyncs = false;
   bool explains = false;
+  bool names_log = false;
+
+  bool runs_on_files() const {
+    return !files.read.empty() || (!files.follow.empty() && !names_log);
+  }
 };
 
 // An export follows its topic. An import names its topics itself, so it cannot.
@@ -95,7 +103,7 @@ Result<Topology> rename_topics(const Topology& topology, const AppOptions& defau
     others.insert(topic);
     topic = names->contains(topic) ? names->at(topic) : topic;
   };
-  const bool runs_jobs = line.files.read.empty() && !line.replay.replays;
+  const bool runs_jobs = !line.runs_on_files() && !line.replay.replays;
   for (Job& job : jobs) {
     rename(job.export_options.topic);
     rename(job.export_options.dead_letter_topic);
@@ -132,8 +140,26 @@ Result<std::string> explain(const Topology& topology, const AppOptions& defaults
   return internal::explain(plan.input, plan.trial.options);
 }
 
+// The ids in the topics of --from-dir are not those of the program's own log.
+void add_registry(cli::StreamProgram& program, const Topology& topology,
+                  const cli::StreamOptions& options, ProgramParts& parts) {
+  if (!options.from_dir.empty() && !parts.registry->is_external()) {
+    return;
+  }
+  program.open_registry = std::bind_front(&ProgramRegistry::open, parts.registry);
+  const internal::UserTopics topics = internal::user_topics(topology);
+  for (Job& job : parts.jobs) {
+    ExportOptions& exported = job.export_options;
+    const auto output = topics.outputs.find(exported.topic);
+    if (exported.schema_registry == nullptr && output != topics.outputs.end() &&
+        has_registry_serde(output->second)) {
+      exported.schema_registry = parts.registry;
+    }
+  }
+}
+
 int run_service(cli::StreamProgram program, const Topology& topology, CommandLine line,
-                std::vector<Job> jobs) {
+                ProgramParts& parts) {
   cli::StreamOptions& options = line.options;
   options.until_end = options.until_end || program.finishes_input;
   std::unique_ptr<FileLoad> load;
@@ -141,33 +167,39 @@ int run_service(cli::StreamProgram program, const Topology& topology, CommandLin
     Result<std::unique_ptr<FileLoad>> read =
         FileLoad::read(program.name, topology, program.defaults, options, line.files);
     const bool feeds_application = options.until_end && line.files.speed > 0;
-    const Status loaded = !read.ok() || feeds_application ? read.status() : (*read)->run_alone();
+    const Status loaded =
+        !read.ok() || feeds_application ? read.status() : (*read)->run_alone(*parts.registry);
     if (!loaded.ok() || !options.until_end) {
       return loaded.ok() ? cli::kOk : report_file_error(program.name, loaded.error());
     }
     load = feeds_application ? *std::move(read) : nullptr;
   }
   if (load != nullptr) {
-    program.open_feeder = [&load](Backend& log) -> Result<std::unique_ptr<cli::Feeder>> {
-      WEIR_TRY(load->open(log.admin()));
+    program.open_feeder = [&load, &parts](Backend& log) -> Result<std::unique_ptr<cli::Feeder>> {
+      WEIR_TRY(load->open(log, *parts.registry));
       return std::unique_ptr<cli::Feeder>(std::move(load));
     };
   }
+  if (!line.files.follow.empty()) {
+    if (const Status added = add_following(program, topology, options, line.files, parts.registry);
+        !added.ok()) {
+      return report_file_error(program.name, added.error());
+    }
+  }
   program.before_commit = flush_stdout;
-  JobRunner runner(std::move(jobs), topology,
+  add_registry(program, topology, options, parts);
+  JobRunner runner(std::move(parts.jobs), topology,
                    {!options.until_end, line.resyncs, options.partitions});
   program.jobs = &runner;
   return run_on_log(std::move(program), topology, options);
 }
 
-int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram program,
-               std::vector<Job> jobs) {
-  CommandLine line;
+void add_options(CLI::App& app, CommandLine& line, cli::StreamProgram& program,
+                 const std::vector<Job>& jobs) {
   cli::StreamOptions& options = line.options;
   options.application_id =
       program.defaults.application_id.empty() ? program.name : program.defaults.application_id;
   options.threads = program.defaults.num_stream_threads;
-  CLI::App app("Runs a Weir pipeline on a data directory, a cluster or files", program.name);
   cli::add_application_options(app, options);
   app.add_flag("--finish", program.finishes_input,
                "Like --until-end, but also close the open windows and fire the pending timers, "
@@ -185,10 +217,26 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
     app.add_flag("--resync", line.resyncs, "Read the sources of the imports from their beginning")
         ->excludes("--replay");
   }
+}
+
+int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram program,
+               ProgramParts& parts) {
+  CommandLine line;
+  cli::StreamOptions& options = line.options;
+  CLI::App app("Runs a Weir pipeline on a data directory, a cluster or files", program.name);
+  add_options(app, line, program, parts.jobs);
+  if (const Status added = parts.options.add_to(app); !added.ok()) {
+    return cli::report(program.name.c_str(), added.error());
+  }
   if (int code = 0; !cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
-  const Result<Topology> topology = rename_topics(given, program.defaults, line, jobs);
+  if (const Status confirmed = parts.options.confirm(app); !confirmed.ok()) {
+    return cli::report(program.name.c_str(), confirmed.error());
+  }
+  line.names_log = names_log(app);
+  parts.registry->configure(options.config, program.defaults.schema_registry);
+  const Result<Topology> topology = rename_topics(given, program.defaults, line, parts.jobs);
   if (!topology.ok()) {
     return cli::report(program.name.c_str(), topology.error());
   }
@@ -198,20 +246,40 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
     fmt::print("{}", text.ok() ? *text : "");
     return text.ok() ? cli::kOk : cli::report(program.name.c_str(), text.error());
   }
-  if (!line.files.read.empty()) {
-    const Result<int> code = run_read_command(program.name, *topology, program.defaults, options,
-                                              line.files, line.replay.selection);
+  if (line.runs_on_files()) {
+    program.defaults.schema_registry = parts.registry->open_empty();
+    const Result<int> code = line.files.follow.empty()
+                                 ? run_read_command(program.name, *topology, program.defaults,
+                                                    options, line.files, line.replay.selection)
+                                 : run_follow_command(program.name, *topology, program.defaults,
+                                                      options, line.files, program.finishes_input);
     return code.ok() ? *code : report_file_error(program.name, code.error());
   }
   if (line.replay.replays) {
     const Result<int> code = run_replay_command(program.name, *topology, program.defaults, options,
-                                                line.files, line.replay);
+                                                line.files, line.replay, *parts.registry);
     return code.ok()
                ? *code
                : cli::report(program.name.c_str(),
                              Error(code.error().code(), cli::escaped(code.error().message())));
   }
-  return run_service(std::move(program), *topology, std::move(line), std::move(jobs));
+  return run_service(std::move(program), *topology, std::move(line), parts);
+}
+
+// `define` returns the topology, and may change the options.
+int run_defined(int argc, char** argv, AppOptions options,
+                const std::function<Topology(ProgramParts&, AppOptions&)>& define) {
+  // Log messages can use the name until the process ends.
+  static const std::string name = argc > 0 ? std::filesystem::path(argv[0]).filename() : "weir";
+  return cli::run_program(name.c_str(), argc, argv, [&](int count, char** arguments) {
+    ProgramParts parts{OwnOptions(count, arguments)};
+    const Topology topology = define(parts, options);
+    cli::StreamProgram program;
+    program.name = name;
+    program.defaults = std::move(options);
+    program.defaults.manual_stepping = false;
+    return run_parsed(count, arguments, topology, std::move(program), parts);
+  });
 }
 
 }  // namespace
@@ -222,16 +290,22 @@ int run_main(int argc, char** argv, Topology topology, AppOptions options) {
 }
 
 int run_main(int argc, char** argv, Topology topology, AppOptions options, std::vector<Job> jobs) {
-  // Log messages can use the name until the process ends.
-  static const std::string name = argc > 0 ? std::filesystem::path(argv[0]).filename() : "weir";
-  const Topology owned = std::move(topology);
-  cli::StreamProgram program;
-  program.name = name;
-  program.defaults = std::move(options);
-  program.defaults.manual_stepping = false;
-  return cli::run_program(name.c_str(), argc, argv, [&](int count, char** arguments) {
-    return main_program::run_parsed(count, arguments, owned, std::move(program), std::move(jobs));
-  });
+  const auto define = [&](main_program::ProgramParts& parts, AppOptions& /*options*/) {
+    parts.jobs = std::move(jobs);
+    return std::move(topology);
+  };
+  return main_program::run_defined(argc, argv, std::move(options), define);
+}
+
+int run_main(int argc, char** argv, AppOptions options,
+             const std::function<void(Program&)>& define) {
+  const auto build = [&](main_program::ProgramParts& parts, AppOptions& defaults) {
+    Program program(parts, std::move(defaults));
+    define(program);
+    defaults = std::move(program.options);
+    return std::move(program.builder).build();
+  };
+  return main_program::run_defined(argc, argv, std::move(options), build);
 }
 
 }  // namespace weir

@@ -6,7 +6,6 @@
 #include "apps/lib/input/text/escape.h"
 
 #include <weir/runtime/murmur2.h>
-#include <weir/state/json_shape.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -35,18 +34,23 @@ void SortedInput::divide(const std::string& topic, std::int32_t partitions) {
   divided_[topic].resize(static_cast<std::size_t>(partitions), SortingSpool(space_));
 }
 
+Status SortedInput::check_source(const InputSource& source) const {
+  const FileInput& file = source.file;
+  if (!topics_.inputs.contains(file.topic)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the topology has no input topic '{}'; it reads {}", file.topic,
+                             fmt::join(std::views::keys(topics_.inputs), ", ")));
+  }
+  if (!file.key_of && topics_.inputs.at(file.topic).needs_keys) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the rows of a table need keys; pass --key {}=MEMBER", file.topic));
+  }
+  return cli::check_format(file.format);
+}
+
 Status SortedInput::read(const std::vector<InputSource>& sources) {
-  for (const auto& [file, key_member] : sources) {
-    if (!topics_.inputs.contains(file.topic)) {
-      return Error(Errc::kInvalidArgument,
-                   fmt::format("the topology has no input topic '{}'; it reads {}", file.topic,
-                               fmt::join(std::views::keys(topics_.inputs), ", ")));
-    }
-    if (!file.key_of && topics_.inputs.at(file.topic).needs_keys) {
-      return Error(Errc::kInvalidArgument,
-                   fmt::format("the rows of a table need keys; pass --key {}=MEMBER", file.topic));
-    }
-    WEIR_TRY(cli::check_format(file.format));
+  for (const InputSource& source : sources) {
+    WEIR_TRY(check_source(source));
   }
   std::map<std::string, const FileFormat*> formats;
   for (const InputSource& source : sources) {
@@ -69,9 +73,6 @@ Status SortedInput::read(const std::vector<InputSource>& sources) {
 
 Status SortedInput::read_source(const InputSource& source) {
   const auto& [name, topic] = *topics_.inputs.find(source.file.topic);
-  const cli::RecordType type{
-      internal::json_reading_layout(topic.value_layout, topic.row_type.shape), source.key_member,
-      topic.key_layout};
   const auto divided = divided_.find(name);
   const Target target{
       name, totals_[name],
@@ -79,6 +80,7 @@ Status SortedInput::read_source(const InputSource& source) {
       topic.has_payload_time, source.file.keeps_order};
   topics_at_[undivided_.end()] = &name;
   RowDecoder decoder({source, topic, serdes_, partitioning_, threads_});
+  const cli::RecordType type = decoder.record_type();
   const cli::Decoding decoding = decoder.decoding([&](std::span<InputLine> lines) -> Status {
     target.totals.lines += lines.size();
     for (InputLine& line : lines) {
@@ -99,6 +101,34 @@ Status SortedInput::read_source(const InputSource& source) {
     WEIR_TRY(cli::read_file_records(path, type, source.file.format, notices_, decoding));
   }
   return {};
+}
+
+Status SortedInput::follow(const InputSource& source, cli::InputFile& file,
+                           const std::function<Result<bool>(std::uint64_t line)>& wants,
+                           const Visitor& visit) {
+  const std::string& name = topics_.inputs.find(source.file.topic)->first;
+  const internal::UserTopic& topic = topics_.inputs.at(name);
+  const Target target{name, totals_[name], {}, topic.has_payload_time};
+  RowDecoder decoder({source, topic, serdes_, partitioning_});
+  const auto take = [&](InputLine& line) -> Status {
+    const Timestamp now = system_clock().now();
+    if (const Status checked = check(target, decoder, line, now); !checked.ok()) {
+      return skip(checked.error(), line.line);
+    }
+    WEIR_TRY(target.totals.records == 1 ? check_times(name, source.file.format) : Status());
+    return visit({name, line.key, line.value, now, previous_time_, PartitionId(0), line.line});
+  };
+  cli::Decoding decoding = decoder.decoding([&](std::span<InputLine> lines) -> Status {
+    for (InputLine& line : lines) {
+      WEIR_TRY_ASSIGN(const bool is_wanted, wants(line.line));
+      WEIR_TRY(is_wanted ? take(line) : Status());
+    }
+    return {};
+  });
+  decoding.decoders_max = decoding.batch_bytes = 1;  // no row waits for the next one
+  files_ = {file.name()};
+  return cli::read_file_records(file, source.file.path, decoder.record_type(), source.file.format,
+                                notices_, decoding);
 }
 
 Status SortedInput::skip(const Error& problem, std::uint64_t line) {
@@ -139,10 +169,13 @@ Status SortedInput::follow_time(const Target& target, const InputLine& line) {
                                      !policies_.dead_letter_topic.empty();
     WEIR_TRY(becomes_dead_letter ? Status() : read);
   } else if (line.time.timestamp < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
-    return Error(Errc::kInvalidTimestamp,
-                 "its event time is before 1970, which a record's timestamp cannot be; read it "
-                 "as an ordinary member, or skip such records with --config "
-                 "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp");
+    return Error(
+        Errc::kInvalidTimestamp,
+        fmt::format(
+            "its event time is {}before 1970, which a record's timestamp cannot be; read it "
+            "as an ordinary member, or skip such records with --config "
+            "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp",
+            line.time.timestamp == kNoTimestamp ? "missing or " : ""));
   } else if (line.time.timestamp >= 0 && target.has_payload_time) {
     if (line.time.timestamp - now_ > ahead_max_ms_) {
       now_ = system_clock().now();  // a pipe can stay open for hours
@@ -161,8 +194,8 @@ Status SortedInput::follow_time(const Target& target, const InputLine& line) {
   return {};
 }
 
-Status SortedInput::add(const Target& target, RowDecoder& decoder, InputLine& line) {
-  const Timestamp timestamp = timestamps_.first_timestamp + (count_ * timestamps_.step_ms);
+Status SortedInput::check(const Target& target, RowDecoder& decoder, InputLine& line,
+                          Timestamp timestamp) {
   if (line.problem.ok()) {
     note_origin(line.line);
     decoder.finish(line, Offset(count_++), timestamp);
@@ -172,6 +205,12 @@ Status SortedInput::add(const Target& target, RowDecoder& decoder, InputLine& li
   ++target.totals.records;
   target.totals.bytes += line.value.size();
   target.totals.has_keys = target.totals.has_keys || !line.key.is_null();
+  return {};
+}
+
+Status SortedInput::add(const Target& target, RowDecoder& decoder, InputLine& line) {
+  const Timestamp timestamp = timestamps_.first_timestamp + (count_ * timestamps_.step_ms);
+  WEIR_TRY(check(target, decoder, line, timestamp));
   const ExactTime time = target.keeps_order ? ExactTime() : previous_time_;
   const auto partitions = static_cast<std::int32_t>(target.partitions.size());
   if (partitions > 1 && !line.key.is_null()) {

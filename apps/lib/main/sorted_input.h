@@ -35,6 +35,7 @@ class SortedInput {
     Timestamp timestamp = kNoTimestamp;
     internal::ExactTime event_time = {};  // by which it was sorted, if it has one
     PartitionId partition{0};             // see divide()
+    std::uint64_t line = 0;               // only from follow()
   };
 
   // A record's timestamp is `first_timestamp` plus `step_ms` times its number in the files.
@@ -53,6 +54,12 @@ class SortedInput {
   // unless the error policies skip such records, kNotFound, kIo.
   Status read(const std::vector<InputSource>& sources);
   using Visitor = std::function<Status(const Record&)>;
+  // Instead of read(): visits each record of an open file as soon as its line is complete. Lines
+  // for which `wants` returns false are ignored. Errors: as read(), and those of the functions.
+  Status follow(const InputSource& source, cli::InputFile& file,
+                const std::function<Result<bool>(std::uint64_t line)>& wants, const Visitor& visit);
+  // Errors: kInvalidArgument if read() or follow() would refuse it without opening a file.
+  Status check_source(const InputSource& source) const;
   // Visits the records and forgets them. Errors: those of `visit`, kIo.
   Status drain(const Visitor& visit);
   // Before drain(): takes the partitions of a divided topic, if all were in order already. Otherwise,
@@ -91,6 +98,7 @@ class SortedInput {
   };
 
   Status read_source(const InputSource& source);
+  Status check(const Target& target, RowDecoder& decoder, InputLine& line, Timestamp timestamp);
   Status add(const Target& target, RowDecoder& decoder, InputLine& line);
   Status skip(const Error& problem, std::uint64_t line);
   Status follow_time(const Target& target, const InputLine& line);

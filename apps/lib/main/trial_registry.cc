@@ -11,6 +11,37 @@
 namespace weir::main_program {
 namespace {
 
+class EmptyRegistry final : public SchemaRegistry {
+ public:
+  Result<SchemaHandle> schema_by_id(std::int32_t /*id*/) override { return missing(); }
+  Result<SchemaHandle> schema_by_guid(const Uuid& /*guid*/) override { return missing(); }
+  Result<SchemaHandle> schema_version(std::string_view /*subject*/,
+                                      std::int32_t /*version*/) override {
+    return missing();
+  }
+  Result<SchemaHandle> look_up(std::string_view /*subject*/,
+                               const SchemaDefinition& /*definition*/) override {
+    return missing();
+  }
+  Result<SchemaHandle> register_schema(std::string_view /*subject*/,
+                                       const SchemaDefinition& /*definition*/) override {
+    return missing();
+  }
+  Result<std::vector<std::string>> incompatibilities(
+      std::string_view /*subject*/, const SchemaDefinition& /*definition*/) override {
+    return std::vector<std::string>();
+  }
+  Result<std::vector<std::string>> subjects() override { return std::vector<std::string>(); }
+  Result<std::vector<std::int32_t>> versions(std::string_view /*subject*/) override {
+    return missing();
+  }
+
+ private:
+  static Error missing() {
+    return {Errc::kNotFound, "a run on files has no stored schemas; run the program on a log"};
+  }
+};
+
 class TrialRegistry final : public weir::internal::TopicAwareRegistry {
  public:
   explicit TrialRegistry(std::shared_ptr<SchemaRegistry> real) : real_(std::move(real)) {}
@@ -84,7 +115,17 @@ class TrialRegistry final : public weir::internal::TopicAwareRegistry {
 }  // namespace
 
 std::shared_ptr<SchemaRegistry> make_trial_registry(std::shared_ptr<SchemaRegistry> real) {
-  return real == nullptr ? nullptr : std::make_shared<TrialRegistry>(std::move(real));
+  return real == nullptr || is_trial_registry(real.get())
+             ? real
+             : std::make_shared<TrialRegistry>(std::move(real));
+}
+
+std::shared_ptr<SchemaRegistry> make_memory_registry() {
+  return std::make_shared<TrialRegistry>(std::make_shared<EmptyRegistry>());
+}
+
+bool is_trial_registry(const SchemaRegistry* registry) {
+  return dynamic_cast<const TrialRegistry*>(registry) != nullptr;
 }
 
 }  // namespace weir::main_program

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/main/file_format.h>
+#include <weir/main/program.h>
 #include <weir/weir.h>
 
 #include <cstdint>
@@ -23,7 +24,8 @@ namespace weir {
 int run_main(int argc, char** argv, Topology topology, AppOptions options);
 
 /// A file, or a folder of files, whose lines become the records of an input topic: text, numbers,
-/// JSON Lines or CSV, plain or compressed (`docs/reference/files.md`).
+/// JSON Lines or CSV, plain or compressed (`docs/reference/files.md`). Protobuf and Avro values are
+/// read from JSON or CSV.
 struct FileInput {
   /// Returns the serialized key for a serialized value; `std::nullopt` is a null key.
   using KeyFunction = std::function<Result<std::optional<std::string>>(ByteView value)>;
