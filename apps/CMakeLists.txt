@@ -1,21 +1,25 @@
-# The programs, one per folder, and what they share: apps/cli.
+# The tool, the samples and what they share: apps/lib/cli.
 
-# The part of apps/cli that scripts/demo needs. It must not use the server or an optional component.
-set(base_sources exit_codes json_text output program result_view sorted_rows terminal topic_reader window_text)
-list(TRANSFORM base_sources REPLACE "^.+$" "${CMAKE_CURRENT_SOURCE_DIR}/cli/\\0.cc")
+# The part of apps/lib/cli that scripts/demo needs. It must not use the server or an optional component.
+set(base_sources exit_codes json_text output program sorted_rows terminal topic_reader window_text)
+list(TRANSFORM base_sources REPLACE "^.+$" "${CMAKE_CURRENT_SOURCE_DIR}/lib/cli/\\0.cc")
 add_library(weir_cli_base STATIC ${base_sources})
 weir_compile_fast(weir_cli_base)
 target_include_directories(weir_cli_base PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
 target_link_libraries(weir_cli_base PUBLIC weir::log weir::operators weir::input_text
                       PRIVATE $<BUILD_INTERFACE:weir_warnings>)
 
+add_library(weir_result_view STATIC samples/common/result_view.cc)
+weir_compile_fast(weir_result_view)
+target_link_libraries(weir_result_view PUBLIC weir_cli_base PRIVATE weir_warnings)
+
 # scripts/demo builds only word_count_local, which shares everything but main() with word_count.
-file(GLOB word_count_sources CONFIGURE_DEPENDS word_count/*.cc)
+file(GLOB word_count_sources CONFIGURE_DEPENDS samples/word_count/*.cc)
 list(FILTER word_count_sources EXCLUDE REGEX "/main\\.cc$")
 add_library(weir_word_count STATIC ${word_count_sources})
 weir_compile_fast(weir_word_count)
-target_link_libraries(weir_word_count PUBLIC weir_cli_base PRIVATE weir_warnings)
-add_executable(word_count_local word_count/local/main.cc)
+target_link_libraries(weir_word_count PUBLIC weir_result_view PRIVATE weir_warnings)
+add_executable(word_count_local samples/word_count/local/main.cc)
 weir_compile_fast(word_count_local)
 target_link_libraries(word_count_local PRIVATE weir_word_count weir_warnings)
 if(WEIR_DEMO_ONLY)
@@ -23,20 +27,30 @@ if(WEIR_DEMO_ONLY)
 endif()
 
 find_package(CLI11 REQUIRED)
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS lib/cli/*.cc)
 list(REMOVE_ITEM sources ${base_sources})
 add_library(weir_cli STATIC ${sources})
 weir_compile_fast(weir_cli)
 target_link_libraries(weir_cli PUBLIC weir_cli_base weir::input weir::server weir::export PRIVATE weir::console
                       weir::report $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:weir_warnings>)
 
-file(GLOB mains CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */main.cc)
+file(GLOB sources CONFIGURE_DEPENDS samples/common/*.cc)
+list(FILTER sources EXCLUDE REGEX "/result_view\\.cc$")
+add_library(weir_samples STATIC ${sources})
+weir_compile_fast(weir_samples)
+target_link_libraries(weir_samples PUBLIC weir_result_view weir_cli PRIVATE CLI11::CLI11 weir_warnings)
+
+file(GLOB mains CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} weir/main.cc samples/*/main.cc)
 foreach(main IN LISTS mains)
-  cmake_path(GET main PARENT_PATH program)
-  file(GLOB sources CONFIGURE_DEPENDS ${program}/*.cc)
+  cmake_path(GET main PARENT_PATH folder)
+  cmake_path(GET folder FILENAME program)
+  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
   list(REMOVE_ITEM sources ${word_count_sources})
   add_executable(${program} ${sources})
   weir_compile_fast(${program})
+  if(folder MATCHES "^samples/")
+    target_link_libraries(${program} PRIVATE weir_samples)
+  endif()
   target_link_libraries(${program} PRIVATE weir_cli weir::s3 CLI11::CLI11 nlohmann_json::nlohmann_json
                         weir_warnings)
   target_compile_definitions(${program} PRIVATE WEIR_VERSION="${PROJECT_VERSION}")

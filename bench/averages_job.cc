@@ -1,4 +1,4 @@
-#include "apps/averages/pipeline.h"
+#include "apps/samples/averages/pipeline.h"
 #include "bench/corpus.h"
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"

@@ -1,4 +1,4 @@
-#include "apps/word_count/pipeline.h"
+#include "apps/samples/word_count/pipeline.h"
 #include "bench/corpus.h"
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"

@@ -16,18 +16,18 @@ set(weir_local_sources
   "^operators/(task|window|calendar|join|changes)/" "^operators/upgrade/(placement_|key_)"
   "^operators/app/(input_scheduler|misplaced_keys|task_inputs|worker)"
   "^operators/session/(session_(effects|rows|store|turns|types|worker)|family_source|pending_effects|output_)"
-  "^apps/word_count/"
-  "^apps/cli/(backfill|readable_json|sorted_rows|write_order)" "^apps/lib/input/(json/|[a-z_]+\\.cc)"
+  "^apps/samples/word_count/"
+  "^apps/lib/cli/(backfill|readable_json|sorted_rows|write_order)" "^apps/lib/input/(json/|[a-z_]+\\.cc)"
   "^apps/lib/main/(csv_results|result_|record_|row_decoder|run_files|sorted_input|spool)"
   "^apps/lib/main/(history_log|ordered_run|output_comparison|plain_records|time_cut|transient_)"
   "^apps/examples/(count_words|price_bars|rises|temperatures)"
   "^apps/lib/import/(core/(fenced|topic)_writer|postgres/(ch|replication_|row_|slot_reader|value_))"
   "^apps/weir/(line_parser|named_fields|produce_command)"
-  "^apps/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
+  "^apps/samples/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/"
   "/(host_owned|system_clock|rocksdb_store|topic_serde|partitioned_rows|read_only_store|store_reader|result_view)\\."
   "^runtime/testing/memory_" "^tests/crash/support/.*ledger")
 
 set(weir_local_exclusions
   "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
-  "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)")
+  "^apps/(samples/)?[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)")

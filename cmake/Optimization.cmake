@@ -8,7 +8,7 @@
 
 # Nothing here runs for every record or batch of a stream application.
 set(weir_warm_folders
-  apps/chat_sessions apps/lib/export apps/orders apps/weir
+  apps/lib/export apps/samples/chat_sessions apps/samples/orders apps/weir
   log/cluster/controller log/cluster/net log/cluster/node log/cluster/raft log/coordinator/group log/coordinator/share
   log/directory log/inspect/stored log/inspect/verify log/s3 log/server/security log/storage/remote log/storage/tiering
   operators/instances operators/query operators/testing operators/upgrade
@@ -16,7 +16,7 @@ set(weir_warm_folders
 
 # Planning, administration and reports.
 set(weir_cold_folders
-  apps/console_demo apps/lib/console apps/lib/registry apps/lib/report
+  apps/lib/console apps/lib/registry apps/lib/report apps/samples/console_demo
   log/backup log/format/metadata log/inspect/dump log/server/admin log/server/shared
   operators/optimize operators/plan state/registry)
 

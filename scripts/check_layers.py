@@ -52,7 +52,7 @@ ORDERS = {
 }
 # The same for apps/, where public headers count too. The programs stand above all of these.
 APPS_ORDER = ["lib/input/json", "lib/input/text", "lib/input", "lib/registry", "lib/export", "lib/import", "lib/report",
-              "lib/console", "cli", "lib/main"]
+              "lib/console", "lib/cli", "lib/main"]
 # Public headers of the reader whose paths name the component that offers them to users.
 INPUT_HEADERS = {"weir/export/value.h", "weir/main/file_format.h"}
 # Folders of log/ that do not include each other in either direction.

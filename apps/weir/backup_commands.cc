@@ -1,9 +1,9 @@
 #include "apps/weir/backup_commands.h"
 
-#include "apps/cli/bell.h"
-#include "apps/cli/columns.h"
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/cli/bell.h"
+#include "apps/lib/cli/columns.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/backup_progress.h"
 #include "apps/weir/backup_record.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/progress.h"
+#include "apps/lib/cli/progress.h"
 
 #include <weir/log/backup.h>
 

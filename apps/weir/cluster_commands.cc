@@ -1,7 +1,7 @@
 #include "apps/weir/cluster_commands.h"
 
-#include "apps/cli/columns.h"
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/columns.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/report/group_offsets.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "apps/cli/log_handle.h"
-#include "apps/cli/log_wait.h"
-#include "apps/cli/options.h"
+#include "apps/lib/cli/log_handle.h"
+#include "apps/lib/cli/log_wait.h"
+#include "apps/lib/cli/options.h"
 #include "apps/weir/offset_target.h"
 #include "apps/weir/record_text.h"
 #include "apps/weir/schema_input.h"

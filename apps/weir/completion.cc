@@ -1,6 +1,6 @@
 #include "apps/weir/completion.h"
 
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/weir/command_line.h"
 

@@ -1,11 +1,11 @@
 #include "apps/weir/console_command.h"
 
-#include "apps/cli/bell.h"
-#include "apps/cli/console_options.h"
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/log_wait.h"
-#include "apps/cli/properties_file.h"
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/cli/bell.h"
+#include "apps/lib/cli/console_options.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/log_wait.h"
+#include "apps/lib/cli/properties_file.h"
+#include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/registry_options.h"
 

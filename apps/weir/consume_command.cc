@@ -1,5 +1,5 @@
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/report/group_reset.h"
 #include "apps/lib/report/output_type_cache.h"
 #include "apps/weir/commands.h"

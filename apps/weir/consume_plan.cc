@@ -1,6 +1,6 @@
 #include "apps/weir/consume_plan.h"
 
-#include "apps/cli/topic_reader.h"
+#include "apps/lib/cli/topic_reader.h"
 #include "apps/lib/input/iso_time.h"
 #include "apps/lib/report/offset_moves.h"
 

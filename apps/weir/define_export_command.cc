@@ -1,4 +1,4 @@
-#include "apps/cli/window_text.h"
+#include "apps/lib/cli/window_text.h"
 #include "apps/weir/command_line.h"
 #include "apps/weir/export_command.h"
 

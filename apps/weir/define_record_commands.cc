@@ -1,4 +1,4 @@
-#include "apps/cli/format_options.h"
+#include "apps/lib/cli/format_options.h"
 #include "apps/weir/command_line.h"
 
 namespace weir::cli {

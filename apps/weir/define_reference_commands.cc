@@ -1,4 +1,4 @@
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/weir/command_line.h"
 #include "apps/weir/completion.h"
 

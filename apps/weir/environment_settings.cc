@@ -1,6 +1,6 @@
 #include "apps/weir/environment_settings.h"
 
-#include "apps/cli/output.h"
+#include "apps/lib/cli/output.h"
 #include "apps/weir/commands.h"
 
 #include <weir/console/console.h>

@@ -1,9 +1,9 @@
 #include "apps/weir/export_command.h"
 
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/export_types.h"
-#include "apps/cli/progress.h"
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/export_types.h"
+#include "apps/lib/cli/progress.h"
+#include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/output_type_cache.h"
 #include "apps/weir/commands.h"

@@ -1,5 +1,5 @@
-#include "apps/cli/columns.h"
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/columns.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/group_reset.h"
 #include "apps/lib/report/json_values.h"

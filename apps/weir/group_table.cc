@@ -1,6 +1,6 @@
 #include "apps/weir/group_table.h"
 
-#include "apps/cli/columns.h"
+#include "apps/lib/cli/columns.h"
 
 #include <weir/runtime/commit_metadata.h>
 

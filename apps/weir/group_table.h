@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/output.h"
+#include "apps/lib/cli/output.h"
 #include "apps/lib/report/group_offsets.h"
 
 namespace weir::cli {

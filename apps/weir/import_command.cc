@@ -1,9 +1,9 @@
 #include "apps/weir/import_command.h"
 
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/progress.h"
-#include "apps/cli/stop_signal.h"
-#include "apps/cli/window_text.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/progress.h"
+#include "apps/lib/cli/stop_signal.h"
+#include "apps/lib/cli/window_text.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/command_line.h"
 

@@ -1,6 +1,6 @@
 #include "apps/weir/line_parser.h"
 
-#include "apps/cli/format_options.h"
+#include "apps/lib/cli/format_options.h"
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/iso_time.h"
 #include "apps/lib/input/json_lines.h"

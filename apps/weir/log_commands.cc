@@ -1,8 +1,8 @@
 #include "apps/weir/log_commands.h"
 
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/progress.h"
-#include "apps/cli/stored_report.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/progress.h"
+#include "apps/lib/cli/stored_report.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/state_erasure.h"
 

@@ -1,5 +1,5 @@
 // The weir tool: topics, records, state and files of a data directory from the shell.
-#include "apps/cli/program.h"
+#include "apps/lib/cli/program.h"
 #include "apps/weir/backup_commands.h"
 #include "apps/weir/command_line.h"
 #include "apps/weir/completion.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/topic_reader.h"
+#include "apps/lib/cli/topic_reader.h"
 #include "apps/weir/mirror_position.h"
 
 #include <map>

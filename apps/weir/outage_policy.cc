@@ -1,7 +1,7 @@
 #include "apps/weir/outage_policy.h"
 
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/stop_signal.h"
 #include "apps/weir/commands.h"
 
 #include <weir/log/internal/remote_waits.h>

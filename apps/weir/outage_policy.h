@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/options.h"
+#include "apps/lib/cli/options.h"
 
 namespace weir::cli {
 

@@ -1,6 +1,6 @@
 #include "apps/weir/record_text.h"
 
-#include "apps/cli/json_text.h"
+#include "apps/lib/cli/json_text.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/field_decoder.h"
 #include "apps/weir/serde_text.h"

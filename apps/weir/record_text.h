@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/cli/output.h"
-#include "apps/cli/readable_json.h"
+#include "apps/lib/cli/output.h"
+#include "apps/lib/cli/readable_json.h"
 
 #include <weir/operators/internal/output_types.h>
 #include <weir/runtime/record.h>

@@ -1,6 +1,6 @@
 #include "apps/weir/registry_options.h"
 
-#include "apps/cli/properties_file.h"
+#include "apps/lib/cli/properties_file.h"
 #include "apps/lib/registry/checked_registry.h"
 
 #include <weir/log/internal/remote_waits.h>

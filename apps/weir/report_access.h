@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/log_handle.h"
+#include "apps/lib/cli/log_handle.h"
 #include "apps/lib/report/log_access.h"
 
 namespace weir::cli {

@@ -1,7 +1,7 @@
 #include "apps/weir/schema_commands.h"
 
-#include "apps/cli/columns.h"
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/columns.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/input/text/input_file.h"
 #include "apps/lib/report/json_values.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/options.h"
+#include "apps/lib/cli/options.h"
 #include "apps/weir/registry_options.h"
 
 #include <weir/state/schemas/schema_registry.h>

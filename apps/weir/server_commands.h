@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/cli/console_options.h"
-#include "apps/cli/options.h"
+#include "apps/lib/cli/console_options.h"
+#include "apps/lib/cli/options.h"
 
 #include <string>
 

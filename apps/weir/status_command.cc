@@ -1,7 +1,7 @@
 #include "apps/weir/status_command.h"
 
-#include "apps/cli/bell.h"
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/bell.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/console/directory_views.h"
 #include "apps/lib/console/overview_routes.h"
 #include "apps/lib/input/text/escape.h"

@@ -1,4 +1,4 @@
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 

@@ -1,6 +1,6 @@
 #include "apps/weir/topic_grow_command.h"
 
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/session_groups.h"

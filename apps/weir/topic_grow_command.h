@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/options.h"
+#include "apps/lib/cli/options.h"
 
 #include <weir/runtime/backend.h>
 

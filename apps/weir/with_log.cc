@@ -1,5 +1,5 @@
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/output.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/output.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/outage_policy.h"
 

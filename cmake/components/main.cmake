@@ -7,7 +7,7 @@ if(WEIR_BUILD_APPS)
 else()
   # Those libraries without apps/CMakeLists.txt, whose programs have names that the parent project may use.
   weir_needs(main weir::input CLI11::CLI11)
-  file(GLOB cli_sources CONFIGURE_DEPENDS apps/cli/*.cc)
+  file(GLOB cli_sources CONFIGURE_DEPENDS apps/lib/cli/*.cc)
   weir_library(cli DEPENDS weir input export SOURCES ${cli_sources}
     LINK_PRIVATE weir::console $<BUILD_INTERFACE:CLI11::CLI11>)
 endif()

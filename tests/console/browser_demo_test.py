@@ -1,4 +1,4 @@
-"""Every screen on the fixed history of console_demo. The numbers follow from apps/console_demo/traffic.cc."""
+"""Every screen on the fixed history of console_demo. The numbers follow from apps/samples/console_demo/traffic.cc."""
 import json
 from urllib.parse import quote
 

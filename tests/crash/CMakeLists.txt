@@ -16,8 +16,8 @@ endif()
 # The workloads, and the ledgers that say what must have survived.
 add_library(weir_crash_support STATIC
   pipeline/killer_backend.cc support/ledger.cc support/log_ledger.cc support/word_pipeline.cc exact/workload.cc
-  ../../apps/averages/pipeline.cc ../../apps/averages/price.cc
-  ../../apps/word_count/pipeline.cc)
+  ../../apps/samples/averages/pipeline.cc ../../apps/samples/averages/price.cc
+  ../../apps/samples/word_count/pipeline.cc)
 target_link_libraries(weir_crash_support PUBLIC weir_kill_support weir::operators weir::testing
                                          PRIVATE GTest::gtest weir_warnings)
 weir_compile_fast(weir_crash_support)

@@ -149,13 +149,13 @@ class CheckLayers(unittest.TestCase):
         self.assertIn("apps/b -> apps/b/c", found[0])
 
     def test_orders_the_parts_of_apps(self) -> None:
-        self.assert_allowed("apps/cli/x.cc", '#include "apps/lib/input/x.h"')
+        self.assert_allowed("apps/lib/cli/x.cc", '#include "apps/lib/input/x.h"')
         self.assert_allowed("apps/lib/input/x.cc", "#include <weir/main/file_format.h>")
-        self.assert_refused("apps/lib/input/x.cc", '#include "apps/cli/x.h"', "stands below")
+        self.assert_refused("apps/lib/input/x.cc", '#include "apps/lib/cli/x.h"', "stands below")
         self.assert_refused("apps/lib/input/x.cc", "#include <weir/main.h>", "stands below")
         self.assert_refused("apps/lib/input/text/x.cc", '#include "apps/lib/input/x.h"', "stands below")
         self.assert_refused("apps/lib/main/x.cc", '#include "apps/weir/x.h"', "stands below")
-        self.assert_refused("apps/lib/new/x.cc", '#include "apps/cli/x.h"', "no place in the order")
+        self.assert_refused("apps/lib/new/x.cc", '#include "apps/lib/cli/x.h"', "no place in the order")
 
     def test_allows_two_paths_to_one_folder(self):
         self.assertEqual(self.problems_of_includes({"state/a/x.h": "state/b/x.h", "state/a/y.h": "state/c/x.h",

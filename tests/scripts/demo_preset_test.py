@@ -10,6 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = {"weir_runtime", "weir_log", "weir_state", "weir_operators", "weir_input_text", "weir_cli_base",
+           "weir_result_view",
            "weir_word_count"}
 
 

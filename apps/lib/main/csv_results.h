@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/cli/output.h"
-#include "apps/cli/sorted_rows.h"
+#include "apps/lib/cli/output.h"
+#include "apps/lib/cli/sorted_rows.h"
 #include "apps/lib/export/core/cell_text.h"
 #include "apps/lib/input/json/json_splitter.h"
 #include "apps/lib/main/result_form.h"

@@ -1,6 +1,6 @@
 #include "apps/lib/main/file_options.h"
 
-#include "apps/cli/format_options.h"
+#include "apps/lib/cli/format_options.h"
 #include "apps/lib/input/member_key.h"
 
 #include <weir/runtime/http_settings.h>

@@ -1,6 +1,6 @@
 #include "apps/lib/main/follow_command.h"
 
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/followed_input.h"
 #include "apps/lib/main/live_results.h"

@@ -1,6 +1,6 @@
 #include "apps/lib/main/follow_service.h"
 
-#include "apps/cli/saved_value.h"
+#include "apps/lib/cli/saved_value.h"
 #include "apps/lib/import/core/history_config.h"
 #include "apps/lib/main/followed_input.h"
 #include "apps/lib/main/live_results.h"

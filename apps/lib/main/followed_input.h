@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/cli/bell.h"
-#include "apps/cli/follow_position.h"
+#include "apps/lib/cli/bell.h"
+#include "apps/lib/cli/follow_position.h"
 #include "apps/lib/main/file_options.h"
 
 #include <atomic>

@@ -1,6 +1,6 @@
 #include "apps/lib/main/history_log.h"
 
-#include "apps/cli/topic_reader.h"
+#include "apps/lib/cli/topic_reader.h"
 
 #include <fmt/format.h>
 

@@ -1,6 +1,6 @@
 #include "apps/lib/main/job_runner.h"
 
-#include "apps/cli/export_types.h"
+#include "apps/lib/cli/export_types.h"
 #include "apps/lib/export/core/outage.h"
 
 #include <weir/runtime/internal/host_owned.h>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/cli/bell.h"
-#include "apps/cli/stream_program.h"
+#include "apps/lib/cli/bell.h"
+#include "apps/lib/cli/stream_program.h"
 #include "apps/lib/main/steps.h"
 
 #include <weir/main/jobs.h>

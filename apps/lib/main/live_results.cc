@@ -1,6 +1,6 @@
 #include "apps/lib/main/live_results.h"
 
-#include "apps/cli/topic_reader.h"
+#include "apps/lib/cli/topic_reader.h"
 #include "apps/lib/main/topic_records.h"
 
 #include <weir/runtime/logger.h>

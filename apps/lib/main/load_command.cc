@@ -1,6 +1,6 @@
 #include "apps/lib/main/load_command.h"
 
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/import/core/history_config.h"
 
 #include <weir/operators/internal/row_number.h>

@@ -1,9 +1,9 @@
 #pragma once
 
-#include "apps/cli/backfill.h"
-#include "apps/cli/bell.h"
-#include "apps/cli/log_handle.h"
-#include "apps/cli/write_order.h"
+#include "apps/lib/cli/backfill.h"
+#include "apps/lib/cli/bell.h"
+#include "apps/lib/cli/log_handle.h"
+#include "apps/lib/cli/write_order.h"
 #include "apps/lib/main/file_options.h"
 #include "apps/lib/main/program_registry.h"
 #include "apps/lib/main/topic_records.h"

@@ -1,6 +1,6 @@
 #include "apps/lib/main/ordered_run.h"
 
-#include "apps/cli/output.h"
+#include "apps/lib/cli/output.h"
 #include "apps/lib/main/row_fields.h"
 #include "apps/lib/main/time_cut.h"
 

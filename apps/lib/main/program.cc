@@ -1,4 +1,4 @@
-#include "apps/cli/window_text.h"
+#include "apps/lib/cli/window_text.h"
 #include "apps/lib/main/program_parts.h"
 
 #include <weir/main/program.h>

@@ -1,7 +1,7 @@
 #include "apps/lib/main/program_end.h"
 
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/output.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/output.h"
 
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/sorted_rows.h"
+#include "apps/lib/cli/sorted_rows.h"
 #include "apps/lib/main/selection.h"
 #include "apps/lib/main/spool.h"
 

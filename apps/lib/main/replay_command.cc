@@ -1,9 +1,9 @@
 #include "apps/lib/main/replay_command.h"
 
-#include "apps/cli/exit_codes.h"
-#include "apps/cli/log_handle.h"
-#include "apps/cli/stored_report.h"
-#include "apps/cli/terminal.h"
+#include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/log_handle.h"
+#include "apps/lib/cli/stored_report.h"
+#include "apps/lib/cli/terminal.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/result_printer.h"
 

@@ -1,6 +1,6 @@
 #include "apps/lib/main/replay_comparison.h"
 
-#include "apps/cli/topic_reader.h"
+#include "apps/lib/cli/topic_reader.h"
 #include "apps/lib/main/live_application.h"
 #include "apps/lib/main/plain_records.h"
 #include "apps/lib/main/time_cut.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/stream_program.h"
+#include "apps/lib/cli/stream_program.h"
 #include "apps/lib/main/selection.h"
 
 #include <string>

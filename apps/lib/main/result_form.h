@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/readable_json.h"
+#include "apps/lib/cli/readable_json.h"
 
 #include <weir/operators/internal/output_types.h>
 

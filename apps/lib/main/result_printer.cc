@@ -1,6 +1,6 @@
 #include "apps/lib/main/result_printer.h"
 
-#include "apps/cli/exit_codes.h"
+#include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/input/byte_search.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/csv_results.h"

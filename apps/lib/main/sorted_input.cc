@@ -1,6 +1,6 @@
 #include "apps/lib/main/sorted_input.h"
 
-#include "apps/cli/format_options.h"
+#include "apps/lib/cli/format_options.h"
 #include "apps/lib/input/file_records.h"
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/text/escape.h"

@@ -1,6 +1,6 @@
 #include "apps/lib/main/sorting_spool.h"
 
-#include "apps/cli/sorted_rows.h"
+#include "apps/lib/cli/sorted_rows.h"
 #include "apps/lib/main/row_fields.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "apps/lib/main/spool.h"
 
-#include "apps/cli/sorted_rows.h"
+#include "apps/lib/cli/sorted_rows.h"
 
 #include <weir/runtime/varint.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/bell.h"
+#include "apps/lib/cli/bell.h"
 #include "apps/lib/export/core/cuts.h"
 #include "apps/lib/import/core/import_gate.h"
 

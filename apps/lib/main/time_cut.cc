@@ -1,6 +1,6 @@
 #include "apps/lib/main/time_cut.h"
 
-#include "apps/cli/output.h"
+#include "apps/lib/cli/output.h"
 
 #include <fmt/format.h>
 

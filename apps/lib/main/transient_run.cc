@@ -1,6 +1,6 @@
 #include "apps/lib/main/transient_run.h"
 
-#include "apps/cli/bell.h"
+#include "apps/lib/cli/bell.h"
 #include "apps/lib/main/history_log.h"
 #include "apps/lib/main/plain_records.h"
 #include "apps/lib/main/unsynced_files.h"

@@ -1,7 +1,7 @@
 #include "tests/crash/exact/workload.h"
 
-#include "apps/averages/pipeline.h"
-#include "apps/word_count/pipeline.h"
+#include "apps/samples/averages/pipeline.h"
+#include "apps/samples/word_count/pipeline.h"
 
 #include <weir/operators/store_reader.h>
 #include <weir/operators/stream_builder.h>

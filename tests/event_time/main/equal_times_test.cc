@@ -1,4 +1,4 @@
-#include "apps/cli/topic_reader.h"
+#include "apps/lib/cli/topic_reader.h"
 #include "tests/event_time/main/own_process.h"
 
 #include <weir/log/embedded_log.h>

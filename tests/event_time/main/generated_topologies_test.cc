@@ -1,4 +1,4 @@
-#include "apps/cli/bell.h"
+#include "apps/lib/cli/bell.h"
 #include "tests/event_time/main/own_process.h"
 #include "tests/event_time/model/reference.h"
 #include "tests/event_time/model/scenario_topics.h"
