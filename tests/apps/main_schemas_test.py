@@ -76,6 +76,12 @@ class OnALog(TicksCase):
             self.assertEqual(self.consumed("large", *(BARE if kind == "bare" else ("--value-format", "schema"))), large)
             self.lines(kind, "--replay", "--compare", "--large", "90")
 
+    def test_an_export_job_uses_the_registry(self) -> None:
+        folder = pathlib.Path(self.folder, "export")
+        self.lines("protobuf", "--load", "-", *KEY, *COPY, "--finish", "--export", str(folder), stdin=ROW)
+        [exported] = folder.rglob("*.jsonl")
+        self.assertEqual(json.loads(exported.read_text())["value"]["at"], "2026-03-02T08:00:00.250Z")
+
     def test_a_replay_registers_nothing(self) -> None:
         self.lines("protobuf", "--load", "-", *KEY, stdin=ROW)
         before = self.weir("schema", "list")

@@ -1,5 +1,6 @@
 #include <weir/main.h>
 #include <weir/state/json_serde.h>
+#include <weir/state/schemas/avro_serde.h>
 
 #include <gtest/gtest.h>
 
@@ -15,6 +16,18 @@ struct Visit {
 };
 WEIR_JSON(Visit, user, seconds, pages)
 
+struct Price {
+  std::string item;
+  std::int64_t cents = 0;
+};
+BOOST_DESCRIBE_STRUCT(Price, (), (item, cents))
+
+}  // namespace run_files_test
+
+template <>
+struct weir::Serde<run_files_test::Price> : weir::AvroSerde<run_files_test::Price> {};
+
+namespace run_files_test {
 namespace {
 
 constexpr weir::Topic<std::string, Visit> kVisits{"visits"};
@@ -33,7 +46,6 @@ class RunFiles : public testing::Test {
                                      : weir::FileInput(kVisits, path_)});
   }
 
- private:
   std::string path_ = testing::TempDir() + "weir-visits-" + std::to_string(::getpid());
 };
 
@@ -63,6 +75,31 @@ TEST_F(RunFiles, NamesTheLineOfAnInvalidRecord) {
   const auto run = count("\n{\"user\":7}\n", true);
   ASSERT_FALSE(run.ok());
   EXPECT_NE(run.error().message().find(":2: "), std::string::npos) << run.error().message();
+}
+
+TEST_F(RunFiles, NeedsNoRegistryForAvroKeysValuesAndGlobalTables) {
+  using Item = weir::AvroScalar<std::string>;
+  constexpr weir::Topic<Item, Price> kPaid{"paid"};
+  constexpr weir::Topic<Item, Price> kListed{"listed"};
+  constexpr weir::Topic<Item, Price> kTotals{"totals"};
+  const auto item_of = [](const Price& price) { return Item{price.item}; };
+  std::ofstream(path_) << "item,cents\ntea,300\n";
+  weir::StreamBuilder builder;
+  builder.from(kPaid)
+      .join(builder.global_table_from(kListed), item_of,
+            [](const Price& paid, const Price& listed) {
+              return Price{paid.item, paid.cents + listed.cents};
+            })
+      .to(kTotals);
+  weir::AppOptions options;
+  options.serde_settings["value.schema.id.serializer"] = "HeaderSchemaIdSerializer";
+  const auto run = weir::run_files(std::move(builder).build(),
+                                   {{kPaid, path_, item_of}, {kListed, path_, item_of}}, options);
+  ASSERT_TRUE(run.ok()) << run.error().message();
+  const auto rows = run->read_all(kTotals);
+  ASSERT_EQ(rows.size(), 1U);
+  EXPECT_EQ(rows[0].key, Item{"tea"});
+  EXPECT_EQ(rows[0].value.value_or(Price()).cents, 600);
 }
 
 }  // namespace

@@ -1,7 +1,8 @@
 // The program of own_options_test.py, main_schemas_test.py and main_follow_test.py. It copies the
 // large ticks, in the format that --kind names, and sums the sizes of each symbol and window.
 
-#include <weir/main.h>
+#include <weir/export/file_destination.h>
+#include <weir/main/jobs.h>
 #include <weir/state/schemas/avro_serde.h>
 #include <weir/state/schemas/json_schema_serde.h>
 #include <weir/state/schemas/protobuf_registry_serde.h>
@@ -37,6 +38,10 @@ weir::Stream<std::string, std::int64_t> read_sizes(weir::Program& program) {
       large > 0) {
     ticks.filter([=](const T& tick) { return size_of(tick) >= large; })
         .to(weir::Topic<std::string, T>{"large"});
+  }
+  if (const std::string folder = program.option("export", "", "Export those ticks to this folder");
+      !folder.empty()) {
+    program.add_job(weir::export_job(weir::make_file_destination({folder}), {.topic = "large"}));
   }
   return ticks.map_values(size_of);
 }
