@@ -1,8 +1,8 @@
 #pragma once
 
-#include "apps/cli/log_handle.h"
-#include "apps/cli/log_wait.h"
-#include "apps/cli/options.h"
+#include "apps/lib/cli/log_handle.h"
+#include "apps/lib/cli/log_wait.h"
+#include "apps/lib/cli/options.h"
 #include "apps/weir/offset_target.h"
 #include "apps/weir/record_text.h"
 #include "apps/weir/schema_input.h"
@@ -109,6 +109,8 @@ struct ConsumeOptions {
   std::optional<std::uint64_t> last;
   std::vector<std::string> config;  // consumer settings, "k=v"
   RegistryOptions registry;
+  SchemaInputOptions::Field bare_key;  // a file
+  SchemaInputOptions::Field bare_value;
 };
 int consume(const CommonOptions& common, const ConsumeOptions& options);
 

@@ -7,13 +7,13 @@ if(WEIR_BUILD_APPS)
 else()
   # Those libraries without apps/CMakeLists.txt, whose programs have names that the parent project may use.
   weir_needs(main weir::input CLI11::CLI11)
-  file(GLOB cli_sources CONFIGURE_DEPENDS apps/cli/*.cc)
+  file(GLOB cli_sources CONFIGURE_DEPENDS apps/lib/cli/*.cc)
   weir_library(cli DEPENDS weir input export SOURCES ${cli_sources}
     LINK_PRIVATE weir::console $<BUILD_INTERFACE:CLI11::CLI11>)
 endif()
 file(GLOB main_sources CONFIGURE_DEPENDS apps/lib/main/*.cc)
 weir_library(main DEPENDS weir export import SOURCES ${main_sources}
   HEADERS apps/lib/main/include/weir/main.h
-          apps/lib/main/include/weir/main/jobs.h apps/lib/main/include/weir/main/replay.h
-          apps/lib/main/include/weir/main/start.h
-  BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)
+          apps/lib/main/include/weir/main/jobs.h apps/lib/main/include/weir/main/program.h
+          apps/lib/main/include/weir/main/replay.h apps/lib/main/include/weir/main/start.h
+  BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli weir::registry TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)
