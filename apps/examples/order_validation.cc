@@ -2,7 +2,7 @@
 #include <weir/main.h>
 #include <weir/state/json_serde.h>
 
-using namespace std::chrono_literals;
+using std::chrono::hours;
 using Text = std::string;
 using Money = weir::Decimal<2>;
 struct Order {  // without a customer, a delivery
@@ -29,8 +29,8 @@ void validate(weir::Program& p) {
   const auto cost = [](const Order& order) { return order.price * order.quantity; };
   const auto columns =
       weir::Columns<Order, Spent>().latest(&Spent::order, &Order::id).sum(&Spent::total, cost);
-  const auto hourly = orders.group_by(&Order::customer).rolling("spent", weir::Last{1h}, columns);
-  const auto fraud = hourly.map([limit](const Spent& spent) {
+  const auto sum = orders.group_by(&Order::customer).rolling("sum", weir::Last{hours(1)}, columns);
+  const auto fraud = sum.map([limit](const Spent& spent) {
     return std::pair(spent.order, Text(spent.total <= limit ? "ok" : "limit"));
   });
 

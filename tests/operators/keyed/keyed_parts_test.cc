@@ -3,6 +3,7 @@
 #include "tests/support/succeeds.h"
 
 #include <weir/operators/testing/topology_test_driver.h>
+#include <weir/state/decimal_fmt.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

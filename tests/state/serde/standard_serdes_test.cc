@@ -1,4 +1,5 @@
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/decimal_fmt.h>
 #include <weir/state/json_serde.h>
 #include <weir/state/key_range.h>
 #include <weir/state/protobuf_serde.h>

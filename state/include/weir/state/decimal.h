@@ -3,13 +3,6 @@
 #include <weir/runtime/result.h>
 #include <weir/state/serde.h>
 
-// The small part of fmt, which declares its formatters.
-#if __has_include(<fmt/base.h>)
-#include <fmt/base.h>
-#else
-#include <fmt/core.h>
-#endif
-
 #include <compare>
 #include <concepts>
 #include <cstddef>
@@ -115,7 +108,7 @@ class Decimal {
     return static_cast<double>(unscaled_) / static_cast<double>(kOne);
   }
 
-  /// Writes `to_string()`. The fmt library and `std::hash` accept a Decimal too.
+  /// Writes `to_string()`. For the fmt library, include `<weir/state/decimal_fmt.h>`.
   template <class Traits, std::same_as<Decimal> Number>
   friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
                                                       const Number& number) {
@@ -225,33 +218,10 @@ inline constexpr bool kIsDecimal<Decimal<Scale>> = true;
 }  // namespace weir
 
 /// @cond INTERNAL
-// The constraints let a program keep a specialization of its own.
+// The constraint lets a program keep a specialization of its own.
 template <class T>
   requires weir::internal::kIsDecimal<T>
 struct std::hash<T> {
   std::size_t operator()(T number) const { return std::hash<std::int64_t>()(number.unscaled()); }
-};
-
-// It takes an alignment and a width. A precision would round, so fmt refuses it.
-template <class T>
-  requires weir::internal::kIsDecimal<T>
-struct fmt::formatter<T, char> {
-  constexpr auto parse(fmt::format_parse_context& context) {
-    const auto* end = context.begin();
-    for (; end != context.end() && *end != '}' && *end != '.' && *end != '{'; ++end) {
-    }
-    specification_ = {context.begin(), end};
-    return end;
-  }
-  template <class Context>
-  auto format(T number, Context& context) const {
-    const bool is_width = specification_.find_first_of("123456789") == 0;
-    const std::string text = number.to_string();
-    const std::string format = std::string(is_width ? "{:>" : "{:").append(specification_) + "}";
-    return fmt::vformat_to(context.out(), fmt::string_view(format), fmt::make_format_args(text));
-  }
-
- private:
-  std::string_view specification_;
 };
 /// @endcond
