@@ -37,7 +37,7 @@ weir::Status run(const Text& data) {
   builder.from(kFeed).group_by_key().process<Best, Best>("best", update, kBids, kAsks).to(kQuotes);
   WEIR_TRY_ASSIGN(auto app, weir::start(std::move(builder), {"book", data}));
   WEIR_TRY(app.receive(kQuotes, [](const auto& quote) {
-    std::cout << *quote.key << ' ' << quote.value.first << ' ' << quote.value.second << std::endl;
+    std::cout << quote.key << ' ' << quote.value.first << ' ' << quote.value.second << '\n';
   }));
   Text symbol, side, price;
   for (std::int64_t size = 0; std::cin >> symbol >> side >> price >> size;) {
