@@ -86,7 +86,7 @@ class TransientFollow {
   }
 
   Status show() {
-    const Status running = run_.app().error();
+    Status running = run_.app().error();
     const Trial& trial = run_.trial();
     // Read first, so that it is not ahead of what is printed of a topic that is both.
     const std::map<TopicPartition, Offset> processed = run_.app().committed_offsets();

@@ -51,16 +51,15 @@ LiveResults::LiveResults(Backend& log, const ResultPrinter& printer, const Topol
 
 Status LiveResults::print(const Outputs& outputs) {
   WEIR_TRY_ASSIGN(const auto partitions, partitions_of(log_.admin(), outputs));
-  const bool names_topics = outputs.size() > 1 || has_chosen_outputs_;
+  const auto column = outputs.size() > 1 || has_chosen_outputs_ ? ResultLines::Name::kColumn
+                                                                : ResultLines::Name::kOmitted;
   for (const auto& [partition, name] : partitions) {
     std::unique_ptr<Output>& output = outputs_[partition];
     if (output == nullptr) {
       const internal::UserTopic& topic = outputs.at(partition.topic);
-      output.reset(new Output{
-          {partition.topic, has_registry_serde(topic) ? topic : internal::UserTopic(), serdes_},
-          printer_.lines_of(
-              partition.topic, topic, topology_,
-              names_topics ? ResultLines::Name::kColumn : ResultLines::Name::kOmitted)});
+      output = std::make_unique<Output>(
+          partition.topic, has_registry_serde(topic) ? topic : internal::UserTopic(), serdes_,
+          printer_.lines_of(partition.topic, topic, topology_, column));
     }
     if (Status printed = print_partition(*output, partition, positions_[name]); !printed.ok()) {
       output->source.reset();  // it may be ahead of the position

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace weir::main_program {
 
@@ -32,9 +33,13 @@ class LiveResults {
 
  private:
   struct Output {
+    Output(const std::string& name, const internal::UserTopic& topic,
+           const SerdeEnvironment& serdes, ResultLines form)
+        : records(name, topic, serdes), lines(std::move(form)) {}
+
     PlainRecords records;
     ResultLines lines;
-    std::unique_ptr<RecordSource> source = {};
+    std::unique_ptr<RecordSource> source;
   };
   Status print_partition(Output& output, const TopicPartition& partition, std::int64_t& position);
 

@@ -18,6 +18,19 @@ namespace weir::main_program {
 
 using internal::ExactTime;
 
+namespace {
+
+Error negative_time_error(Timestamp time) {
+  return Error(
+      Errc::kInvalidTimestamp,
+      fmt::format("its event time is {}before 1970, which a record's timestamp cannot be; read it "
+                  "as an ordinary member, or skip such records with --config "
+                  "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp",
+                  time == kNoTimestamp ? "missing or " : ""));
+}
+
+}  // namespace
+
 SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
                          Timestamps timestamps, cli::Notices& notices, Partitioning partitioning)
     : topics_(std::move(topics)),
@@ -169,13 +182,7 @@ Status SortedInput::follow_time(const Target& target, const InputLine& line) {
                                      !policies_.dead_letter_topic.empty();
     WEIR_TRY(becomes_dead_letter ? Status() : read);
   } else if (line.time.timestamp < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
-    return Error(
-        Errc::kInvalidTimestamp,
-        fmt::format(
-            "its event time is {}before 1970, which a record's timestamp cannot be; read it "
-            "as an ordinary member, or skip such records with --config "
-            "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp",
-            line.time.timestamp == kNoTimestamp ? "missing or " : ""));
+    return negative_time_error(line.time.timestamp);
   } else if (line.time.timestamp >= 0 && target.has_payload_time) {
     if (line.time.timestamp - now_ > ahead_max_ms_) {
       now_ = system_clock().now();  // a pipe can stay open for hours

@@ -55,13 +55,13 @@ void add_sums(weir::Program& program, const weir::Stream<std::string, std::int64
       .group_by_key()
       .windowed_by(weir::TimeWindows::tumbling(window, weir::Grace{std::chrono::seconds(0)}))
       .emit(weir::Emit::kOnClose)
-      .reduce("sums", std::plus<std::int64_t>())
+      .reduce("sums", std::plus<>())
       .to("sums");
 }
 
 // Answers each line with the values of its options, or with what the registry knows.
 void add_echo(weir::Program& program) {
-  const std::string values = fmt::format(
+  std::string values = fmt::format(
       "{} {} {} {} {} {}", program.option("loud", false), program.option("small", std::int8_t{-3}),
       program.option("count", 7U), program.option("ratio", 0.5), program.option("label", "none"),
       program.option("limit", std::chrono::minutes(30), "The longest ride").count());
@@ -71,12 +71,10 @@ void add_echo(weir::Program& program) {
   const auto registry = program.schema_registry();
   using Lines = weir::Topic<std::optional<std::string>, std::string>;
   program.builder.from(Lines{"lines"})
-      .map_values([=](const std::string& line) {
-        if (line == "options") {
-          return values;
-        }
+      .map_values([registry, values = std::move(values)](const std::string& line) {
         const auto schema = registry->schema_version(line, weir::SchemaRegistry::kLatestVersion);
-        return schema.ok() ? (*schema)->definition.text : "unknown";
+        const std::string known = schema.ok() ? (*schema)->definition.text : "unknown";
+        return line == "options" ? values : known;
       })
       .to(Lines{"answers"});
 }
