@@ -29,10 +29,10 @@ std::string lookup_join_text(const Plan& plan, const PlanNode& join) {
 
 void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics) {
   const bool is_sink = node.kind == NodeKind::kSink;
+  const ContextSerdes serdes = is_sink ? node.output.context_serdes : node.input.context_serdes;
   if (is_sink && node.topics.empty()) {
-    const UserTopic chosen{.key_layout = node.layout.key,
-                           .value_layout = node.layout.value,
-                           .context_serdes = node.output.context_serdes};
+    const UserTopic chosen{
+        .key_layout = node.layout.key, .value_layout = node.layout.value, .context_serdes = serdes};
     const UserTopic known = topics.chosen_outputs.value_or(chosen);
     const bool agree =
         known.key_layout == chosen.key_layout && known.value_layout == chosen.value_layout;
@@ -56,7 +56,7 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
         .probe = node.input.probe,
         .has_own_time_function = time && !time.is_member,
         .is_untimed = node.input.loads_first,
-        .context_serdes = is_sink ? node.output.context_serdes : node.input.context_serdes,
+        .context_serdes = serdes,
         .has_timed_tombstones = time.takes_null_value,
         .row_type = node.input.row_type,
         .row_time = time,
