@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <span>
 
 namespace weir::internal {
@@ -46,7 +47,8 @@ void check_ordered_inputs(PlanBuilder& plan, const std::string& name,
       return plan.plan().nodes[node].input.loads_first;
     });
   };
-  if (std::ranges::any_of(parents, orders) && std::ranges::none_of(parents, loads_first)) {
+  if (std::ranges::any_of(parents, orders) &&
+      std::ranges::count_if(parents, std::not_fn(loads_first)) > 1) {
     plan.mistake(fmt::format(
         "keyed function '{}' connects a stream from in_time_order(), which does not order two "
         "inputs: merge() them before it, or read the other with weir::kLoadFirst",

@@ -6,7 +6,7 @@ namespace weir::internal {
 namespace {
 
 bool keeps_rows_for_ever(const PlanNode& owner, const PlanStore& store) {
-  if (owner.op == Operator::kAsofJoin) {
+  if (owner.op == Operator::kAsofJoin || owner.op == Operator::kRolling) {
     return !store.is_buffer;
   }
   if (owner.stores.front() != store.name) {

@@ -239,7 +239,11 @@ NullableBytes OrderedRows::outermost(ByteView key, Direction from) {
   if (!load_extent(key)) {
     return {};
   }
-  return get(key, from == Direction::kForward ? extent_.first : extent_.last);
+  const NullableBytes entry = get(key, from == Direction::kForward ? extent_.first : extent_.last);
+  if (entry.is_null() && rows_.usable()) {
+    fail_as_damaged(rows_);
+  }
+  return entry;
 }
 
 bool OrderedRows::put(ByteView key, ByteView place, ByteView entry) {

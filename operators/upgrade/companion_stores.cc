@@ -18,12 +18,16 @@ struct StoreDependency {
 };
 
 // Distinct values and column states do not need their rows, because a new row forgets them.
-constexpr std::array<StoreDependency, 6> kStoreDependencies{{{"", "-distinct"},
-                                                             {"", "-columns"},
-                                                             {"-join-keys", "-join-records"},
-                                                             {"-join-keys", "-join-expiry"},
-                                                             {"-join-records", "-join-keys"},
-                                                             {"-join-records", "-join-expiry"}}};
+constexpr std::array<StoreDependency, 10> kStoreDependencies{{{"", "-distinct"},
+                                                              {"", "-index"},
+                                                              {"-index", ""},
+                                                              {"", "-frame"},
+                                                              {"-frame", ""},
+                                                              {"", "-columns"},
+                                                              {"-join-keys", "-join-records"},
+                                                              {"-join-keys", "-join-expiry"},
+                                                              {"-join-records", "-join-keys"},
+                                                              {"-join-records", "-join-expiry"}}};
 
 // Empty if the dependency is not about this store.
 std::string companion_name(const std::string& store, const StoreDependency& dependency) {
@@ -38,6 +42,9 @@ bool are_companions(const Plan& plan, const std::string& store, const std::strin
     if (std::ranges::count(node.stores, store) == 0 ||
         std::ranges::count(node.stores, other) == 0) {
       return false;
+    }
+    if (node.op == Operator::kKeyedFunction || node.op == Operator::kRolling) {
+      return plan.store(store).has_paired_keys != plan.store(other).has_paired_keys;
     }
     return plan.store(node.stores.back()).layout.key.starts_with("distinct<") ||
            plan.store(other).layout.value.starts_with("columns<") ||

@@ -6,7 +6,7 @@
 #include <vector>
 
 // Some operators divide their state among stores that refer to each other: distinct counts and
-// their values, and the keys, records and expiry times of a join.
+// their values, collections and their indexes, rolling frames, and the keys, records and expiry times of a join.
 
 namespace weir::internal {
 

@@ -17,12 +17,13 @@ namespace {
 
 // The bytes that windows add to the innermost key of a layout.
 std::size_t window_bytes_of(std::string_view layout) {
-  constexpr std::array<std::pair<std::string_view, std::size_t>, 7> kWrappers{
+  constexpr std::array<std::pair<std::string_view, std::size_t>, 8> kWrappers{
       {{"windowed<", sizeof(Timestamp)},
        {"session_windowed<", 2 * sizeof(Timestamp)},
        {"join<", 0},
        {"top<", 0},
        {"distinct<", 0},
+       {"ordered<", 0},
        {"pair<", 0},
        {"optional<", 0}}};
   const auto* wrapper = std::ranges::find_if(
@@ -36,12 +37,13 @@ bool writes_store(const PlanNode& node, const std::string& store) {
   return std::ranges::count(node.stores, store) > 0;
 }
 
-// All sources that feed one store have the same type of key.
+// All sources that feed one store have the same type of key, except for broadcasts, which come first.
 std::string source_key_layout(const Plan& plan, const std::string& store) {
   const PlanNode* node = &*std::ranges::find_if(
       plan.nodes, [&](const PlanNode& one) { return writes_store(one, store); });
   while (!node->parents.empty()) {
-    node = &plan.nodes[node->parents.front()];
+    node = &plan.nodes[node->op == Operator::kKeyedFunction ? node->parents.back()
+                                                            : node->parents.front()];
   }
   if (!node->is_internal) {
     return node->layout.key;

@@ -260,6 +260,19 @@ TEST(KeyedInputs, AnEarlierInputWinsTies) {
   EXPECT_THAT(world.output(), ElementsAre("key=1", "key=12", "key=123"));
 }
 
+TEST(KeyedInputs, RefuseOneThatIsSortedUnlessAllOthersLoadFirst) {
+  StreamBuilder builder;
+  const auto ignore = [](const auto& /*record*/, auto& /*key*/) {};
+  builder.from(kEvents, &Event::at)
+      .group_by_key()
+      .in_time_order("sorted", kNoGrace)
+      .connect(builder.from(kOtherEvents, &Event::at).group_by_key())
+      .process<void, Text>("both", ignore, ignore,
+                           builder.from(kNumbers, kLoadFirst).broadcast(kLimits));
+  EXPECT_THAT(std::move(builder).build().status().error().message(),
+              HasSubstr("does not order two inputs"));
+}
+
 TEST(SideOutputs, KeepTheOrderOfTheCallsAndAreDiscardedWithThem) {
   StreamBuilder builder;
   const auto [main, notes] = builder.from(kNumbers).group_by_key().process<void, Text>(

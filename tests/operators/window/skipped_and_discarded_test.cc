@@ -163,6 +163,68 @@ TEST(DistinctCounts, MoveWithTheirValues) {
   EXPECT_EQ(world.partitions("wc-p-distinct-changelog"), 3);
 }
 
+// Each record adds an entry to its key's map, and gives the sum of the entries.
+template <class V>
+Topology sum_of_map() {
+  static constexpr MapState<std::int64_t, V> kEntries{"entries"};
+  StreamBuilder builder;
+  const auto add = [](const Record<Text, Text>& /*record*/, auto& key) {
+    const auto entries = key.store(kEntries);
+    entries.put(static_cast<std::int64_t>(entries.size()), 1);
+    std::int64_t sum = 0;
+    entries.for_each([&](std::int64_t /*field*/, V value) { sum += value; });
+    key.forward(sum);
+  };
+  builder.from(kInput)
+      .group_by_key()
+      .process<void, std::int64_t>("sums", add, kEntries)
+      .to(kNumbers);
+  if constexpr (std::is_same_v<V, std::int64_t>) {
+    builder.upgrade<std::int32_t>(kEntries, [](std::int32_t old) { return V{10} * old; });
+  }
+  return std::move(builder).build();
+}
+
+TEST(CompanionStores, OfAMapAreConvertedMovedAndDiscardedTogether) {
+  UpgradeWorld world(2);
+  world.send("abcdefghabcdefgh");
+  EXPECT_EQ(world.run(sum_of_map<std::int32_t>()), each_has("abcdefgh", 2));
+  EXPECT_THAT(world.refusal(sum_of_map<std::int16_t>(), "discard:entries"),
+              HasSubstr("without the entries of store entries"));
+  world.send("abcdefgh");
+  EXPECT_EQ(world.run(sum_of_map<std::int64_t>()), each_has("abcdefgh", 21));
+  world.grow(3);
+  world.send("abcdefgh");
+  EXPECT_EQ(world.run(sum_of_map<std::int64_t>()), each_has("abcdefgh", 22));
+  world.send("abcdefgh");
+  EXPECT_EQ(world.run(sum_of_map<std::int16_t>(), "discard:entries,discard:entries-index"),
+            each_has("abcdefgh", 1));
+}
+
+TEST(CompanionStores, OfARollingFrameMoveTogetherAndRefuseAnotherFrame) {
+  struct Frame {
+    std::int64_t records = 0;
+  };
+  const auto last = [](std::int64_t records) {
+    StreamBuilder builder;
+    builder.from(kInput)
+        .group_by_key()
+        .rolling("last", Last::records(records), Columns<Text, Frame>().count(&Frame::records))
+        .map_values(&Frame::records)
+        .to(kNumbers);
+    return std::move(builder).build();
+  };
+  UpgradeWorld world(2);
+  world.send("abcdefghabcdefgh");
+  world.run(last(3));
+  world.grow(3);
+  world.send("abcdefghabcdefgh");
+  EXPECT_EQ(world.run(last(3)), each_has("abcdefgh", 3));
+  EXPECT_THAT(world.refusal(last(4)), HasSubstr("of the last 3 records"));
+  EXPECT_THAT(world.refusal(last(3), "discard:last-frame"),
+              HasSubstr("without the entries of store last-frame"));
+}
+
 TEST(CompanionStores, OfAJoinAreKeptOrDiscardedTogether) {
   const auto joined = [](const char* name) {
     StreamBuilder builder;

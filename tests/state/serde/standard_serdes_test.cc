@@ -28,6 +28,14 @@ struct Quote {
   Decimal<2> price;
 };
 WEIR_JSON(Quote, item, price)
+
+struct Ordered {
+  int number = 0;
+};
+WEIR_JSON(Ordered, number)
+inline void to_json(nlohmann::ordered_json& document, const Ordered& value) {
+  document = value.number;
+}
 }  // namespace weir::standard_serdes_test
 
 template <>
@@ -84,6 +92,7 @@ TEST(StandardSerdes, TreatADecimalAsANumber) {
 TEST(StandardSerdes, ConvertADescribedStructToAndFromADocument) {
   const nlohmann::json document = Quote{"tea", Decimal<2>::from_unscaled(250)};
   EXPECT_EQ(document.dump(), R"({"item":"tea","price":2.5})");
+  EXPECT_EQ(nlohmann::ordered_json(Ordered{7}).dump(), "7");
   EXPECT_EQ(document.get<Quote>().price.unscaled(), 250);
   EXPECT_THAT([] { nlohmann::json::object().get<Quote>(); },
               ThrowsMessage<SerdeError>(HasSubstr("item")));

@@ -201,6 +201,22 @@ class StreamBuilder {
   void upgrade(Keyed<KOut, VOut, State> keyed, F function) {
     plan_->add_upgrade(internal::declare_upgrade<Old, State>(keyed.name, std::move(function)));
   }
+  ///@{
+  /// Converts the elements of a keyed function's list, or the values of its map, in the same way.
+  template <class Old, class V, std::invocable<const Old&> F>
+  void upgrade(ListState<V> list, F function) {
+    plan_->add_upgrade(internal::declare_upgrade<Old, V>(list.name, std::move(function)));
+  }
+  template <class Old, class Field, class V, std::invocable<const Old&> F>
+  void upgrade(MapState<Field, V> map, F function) {
+    using Entry = std::pair<Field, V>;
+    plan_->add_upgrade(internal::declare_upgrade<std::pair<Field, Old>, Entry>(
+        map.name, [function = std::move(function)](const auto& old) -> Result<Entry> {
+          WEIR_TRY_ASSIGN(V value, Result<V>(function(old.second)));
+          return Entry(old.first, std::move(value));
+        }));
+  }
+  ///@}
   /// Converts the session state of lanes in the same way.
   template <class Old, class KOut, class VOut, class State, std::invocable<const Old&> F>
   void upgrade(Lanes<KOut, VOut, State> lanes, F function) {

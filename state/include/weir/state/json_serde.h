@@ -163,27 +163,31 @@ template <std::same_as<nlohmann::json> T>
 struct Serde<T> : JsonSerde<T> {};
 
 namespace internal {
-template <class T>
-concept HasJsonFunctions = requires(nlohmann::json& document, const T& value) {
+template <class T, class Json>
+concept HasJsonFunctions = requires(Json& document, const T& value) {
   nlohmann::to_json(document, value);
-} || requires(const nlohmann::json& document, T& value) { nlohmann::from_json(document, value); };
+} || requires(const Json& document, T& value) { nlohmann::from_json(document, value); };
 }  // namespace internal
 
 }  // namespace weir
 
 /// @cond INTERNAL
-// Lets nlohmann::json convert a WEIR_JSON struct that has no functions for it.
-template <weir::internal::MarkedJson T>
-  requires(!weir::internal::HasJsonFunctions<T>)
-struct nlohmann::adl_serializer<T> {
+// Lets nlohmann::json convert a WEIR_JSON struct that has no functions for it. Any specialization of
+// the program is more specific than this one.
+template <weir::internal::MarkedJson T, class Enabled>
+  requires(!weir::internal::HasJsonFunctions<T, nlohmann::json> &&
+           !weir::internal::HasJsonFunctions<T, nlohmann::ordered_json>)
+struct nlohmann::adl_serializer<T, Enabled> {
   static constexpr bool kUsesDescription = true;
 
-  static void to_json(nlohmann::json& document, const T& value) {
+  template <class Json>
+  static void to_json(Json& document, const T& value) {
     std::string text;
     weir::JsonSerde<T>::write(value, text);
-    document = nlohmann::json::parse(text);
+    document = Json::parse(text);
   }
-  static void from_json(const nlohmann::json& document, T& value) {
+  template <class Json>
+  static void from_json(const Json& document, T& value) {
     weir::Result<T> read = weir::JsonSerde<T>::read(document.dump());
     if (!read.ok()) {
       weir::internal::throw_serde_error(std::string(read.error().message()));
