@@ -1,6 +1,7 @@
 #include "tests/operators/upgrade/upgrade_world.h"
 
 #include <weir/operators/testing/topology_test_driver.h>
+#include <weir/state/aggregate_serde.h>
 
 #include <stdexcept>
 
