@@ -32,8 +32,11 @@ void check(const weir::Record<Text, Payment>& record, weir::KeyedContext<Text, T
   for (const auto& [name, rule] : card.store(kRules)) {
     const Time since = payment.at - std::chrono::minutes(rule.minutes);
     Money total;
-    history.for_each([&](Time /*at*/, Money amount) { total += amount; },
-                     since + std::chrono::seconds(1));
+    const auto add = [&](Time at, Money amount) {
+      total += at > since ? amount : 0;
+      return at > since;
+    };
+    history.for_each_reverse(add, payment.at);
     if (total > rule.limit) {
       card.forward(name + " " + total.to_string());
     }

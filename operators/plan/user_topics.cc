@@ -131,6 +131,9 @@ UserTopics user_topics(const Topology& topology) {
       topics.time_zone = node.windows->shape->calendar->zone_name();
     }
   }
+  for (auto& [name, input] : topics.inputs) {
+    input.tie_rank = order.ranks.at(name);
+  }
   topics.has_lanes = std::ranges::count(plan.nodes, NodeKind::kLanes, &PlanNode::kind) > 0;
   topics.has_indirect_lanes =
       std::ranges::any_of(plan.sub_topologies, [&](const SubTopology& part) {

@@ -310,6 +310,13 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
     return fmt::format("[{},{}]", load_be<std::int64_t>(bytes.data()),
                        render_json(type.arguments[0], bytes.substr(sizeof(std::int64_t))));
   }
+  if (type.is("ordered", 2)) {  // a key and the place of a field, which is in the row's value
+    const Result<NullableBytes> key = weir::internal::take_element(bytes);
+    return key.ok() ? Decoded(fmt::format(R"([{},"{}"])",
+                                          render_element(type.arguments[0], key->view_or_empty()),
+                                          hex_text(bytes)))
+                    : std::nullopt;
+  }
   if (type.name == "no_key") {
     return "null";
   }

@@ -35,13 +35,21 @@ bool group_reads_topic(Admin& admin, const GroupDescription& group, const std::s
 
 }  // namespace
 
-Status WriteOrder::await_turn(log::Producer& producer, internal::ExactTime time) {
+Status WriteOrder::await_turn(log::Producer& producer, internal::ExactTime time,
+                              Destination destination) {
   if (find_reader_ && records_ % kRecordsPerClockReading == 0 &&
       system_clock().monotonic() >= next_look_) {
     look_for_reader();
   }
   ++records_;
-  return is_kept_ && std::exchange(sent_time_, time) != time ? producer.flush() : Status();
+  if (!is_kept_ ||
+      (time == sent_time_ && destination.topic == sent_topic_ && destination.key == sent_key_)) {
+    return {};
+  }
+  sent_time_ = time;
+  sent_topic_ = destination.topic;
+  sent_key_ = destination.key;
+  return producer.flush();
 }
 
 void WriteOrder::finish() {

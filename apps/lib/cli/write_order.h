@@ -10,6 +10,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace weir::cli {
@@ -27,13 +28,21 @@ class WriteOrder {
   using FindReader = std::function<Result<std::optional<std::string>>()>;
   enum class Times : std::uint8_t { kKnown, kUnknown };  // without them, it can only warn
 
+  // What decides the partition of a record, as far as the order of ties matters.
+  struct Destination {
+    std::string_view topic;
+    ByteView key;
+  };
+
   // Keeps the order from the start, and does not warn.
   WriteOrder() = default;
   WriteOrder(FindReader find_reader, Times times, Notices& notices)
       : find_reader_(std::move(find_reader)), times_(times), notices_(&notices), is_kept_(false) {}
 
-  // Call it before each record is sent. Errors: those of Producer::flush().
-  Status await_turn(log::Producer& producer, internal::ExactTime time);
+  // Call it before each record is sent. Records with equal times and destinations are sent
+  // together. Errors: those of Producer::flush().
+  Status await_turn(log::Producer& producer, internal::ExactTime time,
+                    Destination destination = {});
   // Call it after the last record is stored.
   void finish();
 
@@ -46,7 +55,10 @@ class WriteOrder {
   bool is_kept_ = true;
   std::uint64_t records_ = 0;
   MonotonicTime next_look_ = MonotonicTime::min();
-  internal::ExactTime sent_time_;  // of the records that may not be stored yet
+  // Of the records that may not be stored yet.
+  internal::ExactTime sent_time_;
+  std::string sent_topic_;
+  std::string sent_key_;
 };
 
 // A pipeline that runs and reads the topic. Errors: also if it is not among the first 200 groups.

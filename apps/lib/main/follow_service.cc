@@ -70,9 +70,11 @@ class FollowFeeder final : public cli::Feeder {
     const auto send_row = [&](const SortedInput::Record& row) -> Status {
       time_ = std::max(time_, row.timestamp);
       const bool has_time = row.event_time.timestamp >= 0;
-      WEIR_TRY(is_spread_ ? order.await_turn(producer,
-                                             has_time ? row.event_time : internal::ExactTime{time_})
-                          : Status());
+      WEIR_TRY(is_spread_
+                   ? order.await_turn(
+                         producer, has_time ? row.event_time : internal::ExactTime{time_},
+                         {topic_, has_time && numbers_rows_ ? row.key.view_or_empty() : ByteView()})
+                   : Status());
       Headers headers;
       if (is_spread_ && numbers_rows_) {
         internal::add_row_number(

@@ -71,7 +71,12 @@ Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
                                                  const FileOptions& files) {
   const internal::UserTopics topics = internal::user_topics(topology);
   WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(std::move(defaults), options));
-  WEIR_TRY_ASSIGN(const std::vector<InputSource> sources, input_sources(files, topics));
+  WEIR_TRY_ASSIGN(std::vector<InputSource> sources, input_sources(files, topics));
+  // A running application cannot wait for the record that should win a tie, so that is sent first.
+  std::ranges::stable_sort(sources, {}, [&](const InputSource& source) {
+    const internal::UserTopic& topic = topics.inputs.at(source.file.topic);
+    return topic.has_payload_time && !files.keeps_order ? topic.tie_rank + 1 : 0;
+  });
   const auto has_times = [&topics](const InputSource& source) {
     return topics.inputs.at(source.file.topic).has_payload_time;
   };
@@ -196,7 +201,10 @@ Status FileLoad::send(log::Producer& producer, Target& target, const SortedInput
   const internal::ExactTime time =
       record.event_time.timestamp >= 0 ? record.event_time : internal::ExactTime{time_};
   if (order_.has_value()) {
-    WEIR_TRY(order_->await_turn(producer, time));
+    const bool orders_keys =
+        record.event_time.timestamp >= 0 && numbered_topics_.contains(record.topic);
+    WEIR_TRY(order_->await_turn(
+        producer, time, {record.topic, orders_keys ? record.key.view_or_empty() : ByteView()}));
   }
   Headers headers;
   target.ties = std::exchange(target.time, time) == time ? target.ties : 0;

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -146,6 +147,7 @@ Status TopicReceiver::deliver(const log::ConsumerRecords& records) {
       rest.try_emplace(partition, record.offset);
     }
   }
+  static_cast<void>(std::fflush(stdout));  // what a callback has printed must precede the commit
   for (const auto& [partition, offset] : rest) {
     WEIR_TRY(consumer_->seek(partition, offset));
   }

@@ -129,7 +129,7 @@ struct FoldAside {
 
   static void forward(const Text& name, Number result, KeyedRows::Context& key) {
     if (name.back() % 2 == 0) {
-      key.forward(kAside, {name, result});
+      key.forward(kAside, result);
     } else {
       key.forward(row_of(result));
     }

@@ -105,6 +105,10 @@ TEST(StandardSerdes, PrintAWindowedKeyInsideAnotherValue) {
       R"([["x",60000],1])");
 }
 
+TEST(StandardSerdes, PrintTheKeyOfAnOrderedMap) {
+  EXPECT_EQ(state::value_json("ordered<string,long>", "\2k\x80\1"), R"(["k","8001"])");
+}
+
 TEST(StandardSerdes, WriteTheDocumentedBytes) {
   expect_bytes(std::int8_t{-2}, {0xfe});
   expect_bytes(std::uint8_t{200}, {200});

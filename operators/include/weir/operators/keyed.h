@@ -141,15 +141,21 @@ class KeyedContext {
   template <std::convertible_to<VOut> T>
     requires(!std::convertible_to<T, Record<KOut, VOut>>)
   void forward(T&& value) {
-    if (key_ == nullptr) {
-      core_.refuse_other_keys();
-    } else {
+    if (has_key()) {
       forward({*key_, std::forward<T>(value)});
     }
   }
-  /// Sends a record to a side output.
+  ///@{
+  /// Sends a record to a side output, or a value with the current key.
   ///
   /// Errors: The application stops if the handle was not passed to `process()`.
+  template <class V, std::convertible_to<V> T>
+    requires(!std::convertible_to<T, Record<KOut, V>>)
+  void forward(SideOutput<KOut, V> output, T&& value) {
+    if (has_key()) {
+      forward(output, {*key_, std::forward<T>(value)});
+    }
+  }
   template <class K, class V>
   void forward(SideOutput<K, V> output, std::type_identity_t<Record<K, V>> record) {
     if (const auto* emitter = static_cast<const internal::Emitter<K, V>*>(
@@ -159,6 +165,7 @@ class KeyedContext {
                               }});
     }
   }
+  ///@}
 
   /// Sets a durable timer of this key, in milliseconds since 1970. Setting it twice has no effect.
   ///
@@ -219,6 +226,12 @@ class KeyedContext {
     std::function<void()> send;
   };
 
+  bool has_key() {
+    if (key_ == nullptr) {
+      core_.refuse_other_keys();
+    }
+    return key_ != nullptr;
+  }
   void save_state() {
     if (state_ == &decoded_) {
       bytes_.clear();

@@ -28,6 +28,7 @@ struct UserTopic {
   RowType row_type = {};              // of an input
   TimestampExtractor row_time = {};   // takes such a row
   bool has_packed_rows = false;
+  std::size_t tie_rank = 0;  // of an input; on equal times, the lower one comes first
 };
 
 // The topics that a topology names, without its internal ones, and what a run on files must know.

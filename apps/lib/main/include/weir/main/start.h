@@ -82,7 +82,8 @@ class EmbeddedApp {
   /// The consumer group `<application.id>-receive-<topic>` keeps the position, and divides the
   /// partitions among the instances. It starts at the beginning of the topic, and continues where
   /// `close()` left it. After a crash, the records of about the last `commit.interval.ms` are passed
-  /// again, with the same offsets.
+  /// again, with the same offsets. Stdout is flushed before that position is stored; the callback
+  /// must flush any other buffer itself.
   ///
   /// If the callback throws or a record cannot be decoded, the topic's delivery ends before that
   /// record, and `error()` names it. For a topic with tombstones, make `V` a `std::optional`.
