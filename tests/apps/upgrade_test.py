@@ -135,11 +135,11 @@ class SerdeCompilation(support.Case):
 
     def test_a_wrong_function_or_member_is_explained(self):
         messages = self.compile("""
-            #include <deque>
+            #include <queue>
             #include <weir/operators/stream_builder.h>
             #include <weir/state/aggregate_serde.h>
             struct Bid { int cents; };
-            struct Queue { std::deque<int> bids; };
+            struct Queue { std::queue<int> bids; };
             weir::KvStore<int, Queue> queues;
             void f(weir::Stream<int, Bid> bids, weir::Table<int, std::optional<Bid>> table) {
               table.to_stream().map_values([](const Bid& bid) { return bid.cents; });

@@ -206,11 +206,11 @@ TEST(CompanionStores, OfARollingFrameMoveTogetherAndRefuseAnotherFrame) {
   struct Frame {
     std::int64_t records = 0;
   };
-  const auto last = [](std::int64_t records) {
+  const auto last = [](std::int64_t records, const char* name = "last") {
     StreamBuilder builder;
     builder.from(kInput)
         .group_by_key()
-        .rolling("last", Last::records(records), Columns<Text, Frame>().count(&Frame::records))
+        .rolling(name, Last::records(records), Columns<Text, Frame>().count(&Frame::records))
         .map_values(&Frame::records)
         .to(kNumbers);
     return std::move(builder).build();
@@ -222,7 +222,7 @@ TEST(CompanionStores, OfARollingFrameMoveTogetherAndRefuseAnotherFrame) {
   world.send("abcdefghabcdefgh");
   EXPECT_EQ(world.run(last(3)), each_has("abcdefgh", 3));
   EXPECT_THAT(world.refusal(last(4)), HasSubstr("of the last 3 records"));
-  EXPECT_THAT(world.refusal(last(3), "discard:last-frame"),
+  EXPECT_THAT(world.refusal(last(3, "other"), "rename:last=other,discard:last-frame"),
               HasSubstr("without the entries of store last-frame"));
 }
 
