@@ -158,6 +158,7 @@ void declare_rolling(KeyedDeclaration& keyed, StoreDeclaration rows, const Colum
                              columns.store));
   }
   std::vector<std::string> members;
+  members.reserve(columns.members.size());
   for (const ColumnMember& member : columns.members) {
     members.push_back(member.name.empty() ? std::to_string(member.offset) : member.name);
   }

@@ -65,6 +65,7 @@ bool is_of_builder(const KeyedDeclaration& keyed, const PlanBuilder& plan) {
 
 std::vector<NodeId> add_keyed_parents(PlanBuilder& plan, const KeyedDeclaration& keyed) {
   std::vector<NodeId> parents;
+  parents.reserve(keyed.broadcasts.size() + keyed.inputs.size());
   const std::size_t earlier_topics = plan.plan().repartition_topics.size();
   for (const KeyedDeclaration::Table& table : keyed.broadcasts) {
     parents.push_back(plan.add_repartition_nodes(fmt::format("{}-broadcast", table.store.name),

@@ -306,31 +306,31 @@ std::unique_ptr<state::StoreIterator> OrderedRows::open(state::KeyRange range) {
 // Whether an open scan sees a new row depends on the memory of the store, so a change ends it.
 void OrderedRows::scan(ByteView key, Direction direction, NullableBytes start,
                        const std::function<bool(ByteView entry)>& visit) {
-  const bool is_forward = direction == Direction::kForward;
-  std::optional<std::string> bound;
-  if (!start.is_null()) {
-    const ByteView row = row_key(key, start.view());
-    bound = is_forward ? std::string(row) : state::KeyRange::after(row);
+  state::KeyRange rest{.reverse = direction == Direction::kBackward};
+  if (!start.is_null() && rest.reverse) {
+    rest.to = state::KeyRange::after(row_key(key, start.view()));
+  } else if (!start.is_null()) {
+    rest.from = row_key(key, start.view());
   }
   for (bool has_changed = true; has_changed && load_extent(key);) {
     state::KeyRange range = range_of(key, direction);
-    if (bound.has_value() && is_forward) {
-      range.from = std::max(range.from, *bound);
-    } else if (bound.has_value()) {
-      range.to = std::min(range.to, bound);
-    }
+    range.from = std::max(range.from, rest.from);
+    range.to = rest.to.has_value() ? std::min(range.to, rest.to) : range.to;
     const std::unique_ptr<state::StoreIterator> rows = open(std::move(range));
     const std::uint64_t changes = changes_;
-    for (; rows != nullptr && rows->valid(); rows->next()) {
+    if (rows == nullptr) {
+      return;
+    }
+    for (; rows->valid(); rows->next()) {
       if (!visit(rows->value()) || rows_.core().site().task.failed()) {
         return;
       }
       if (changes_ != changes) {
-        bound = is_forward ? state::KeyRange::after(rows->key()) : std::string(rows->key());
+        rest.resume_after(rows->key());
         break;
       }
     }
-    has_changed = rows != nullptr && rows_.check(rows->status()) && changes_ != changes;
+    has_changed = rows_.check(rows->status()) && changes_ != changes;
   }
 }
 

@@ -290,6 +290,16 @@ Decoded render_container(const TypeLayout& type, ByteView bytes) {
   return fmt::format("{{{}}}", fmt::join(entries, ","));
 }
 
+// The key of an ordered map, and the place of a field. The field itself is in the row's value.
+Decoded render_map_row(const TypeLayout& type, ByteView bytes) {
+  const Result<NullableBytes> key = weir::internal::take_element(bytes);
+  if (!key.ok()) {
+    return std::nullopt;
+  }
+  return fmt::format(R"([{},"{}"])", render_element(type.arguments[0], key->view_or_empty()),
+                     hex_text(bytes));
+}
+
 Decoded render_composite(const TypeLayout& type, ByteView bytes) {
   if (type.name == "aggregate" && bytes.starts_with('\1')) {
     MemberReader in{bytes.substr(1)};
@@ -310,12 +320,8 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
     return fmt::format("[{},{}]", load_be<std::int64_t>(bytes.data()),
                        render_json(type.arguments[0], bytes.substr(sizeof(std::int64_t))));
   }
-  if (type.is("ordered", 2)) {  // a key and the place of a field, which is in the row's value
-    const Result<NullableBytes> key = weir::internal::take_element(bytes);
-    return key.ok() ? Decoded(fmt::format(R"([{},"{}"])",
-                                          render_element(type.arguments[0], key->view_or_empty()),
-                                          hex_text(bytes)))
-                    : std::nullopt;
+  if (type.is("ordered", 2)) {
+    return render_map_row(type, bytes);
   }
   if (type.name == "no_key") {
     return "null";

@@ -77,22 +77,21 @@ Result<ReplayedLog> open_replayed_log(const std::string& program, const Topology
 
 }  // namespace
 
-Result<int> run_replay_command(const std::string& program, const Topology& topology,
-                               AppOptions defaults, const cli::StreamOptions& options,
-                               const FileOptions& files, const ReplayFlags& flags,
-                               ProgramRegistry& registry) {
-  WEIR_TRY_ASSIGN(AppOptions given, given_settings(std::move(defaults), options));
+Result<int> run_replay_command(const cli::StreamProgram& program, const Topology& topology,
+                               const cli::StreamOptions& options, const FileOptions& files,
+                               const ReplayFlags& flags, ProgramRegistry& registry) {
+  WEIR_TRY_ASSIGN(AppOptions given, given_settings(program.defaults, options));
   const MemoryBudget::Limit memory_limit(given.memory_max_bytes);
   const internal::UserTopics topics = internal::user_topics(topology);
-  const cli::Notices notices = notices_of(program, topics, options.common);
-  WEIR_TRY_ASSIGN(const ReplayedLog log, open_replayed_log(program, topology, options));
+  const cli::Notices notices = notices_of(program.name, topics, options.common);
+  WEIR_TRY_ASSIGN(const ReplayedLog log, open_replayed_log(program.name, topology, options));
   AppOptions settings = std::move(given);  // its registry must not outlive the log
   settings.application_id = options.application_id;
   WEIR_TRY_ASSIGN(settings.schema_registry, registry.open_trial(log.backend()));
-  ReplayProgress progress(program, options.common.quiet);
+  ReplayProgress progress(program.name, options.common.quiet);
   const bool is_bucket = log.folder != nullptr && log.folder->is_bucket();
   WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
-                  Scratch::create({program, !topics.outputs.empty()}));
+                  Scratch::create({program.name, !topics.outputs.empty()}));
   WEIR_TRY_ASSIGN(
       std::unique_ptr<Replay> replay,
       Replay::prepare(scratch->path(), topology, settings,
@@ -104,7 +103,7 @@ Result<int> run_replay_command(const std::string& program, const Topology& topol
     scratch.reset();
     progress.clear();
   };
-  const ResultPrinter printer(program, settings, options.common, files);
+  const ResultPrinter printer(program.name, settings, options.common, files);
   if (flags.compares) {
     const bool has_own_state = options.common.state_dir.empty() && !settings.state_dir.empty();
     const ApplicationFolder live{has_own_state ? settings.state_dir : log.handle->state_directory(),

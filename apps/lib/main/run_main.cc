@@ -256,8 +256,8 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
     return code.ok() ? *code : report_file_error(program.name, code.error());
   }
   if (line.replay.replays) {
-    const Result<int> code = run_replay_command(program.name, *topology, program.defaults, options,
-                                                line.files, line.replay, *parts.registry);
+    const Result<int> code =
+        run_replay_command(program, *topology, options, line.files, line.replay, *parts.registry);
     return code.ok()
                ? *code
                : cli::report(program.name.c_str(),

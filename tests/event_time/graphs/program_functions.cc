@@ -208,7 +208,8 @@ Rows ProgramBuilder::keyed_function_with_parts() {
   const FoldByKey first{node().salt, node().size, node().is_variant};
   const KeyedRows keyed{.name = name(), .grace = grace()};
   // Passes the timer function only if there are timers.
-  const auto process = [this](const auto& inputs, auto handle, auto on_timer, auto... arguments) {
+  const auto process = [this](const auto& inputs, auto handle, auto on_timer,
+                              const auto&... arguments) {
     return node().size > 0 ? inputs.process(handle, arguments..., on_timer)
                            : inputs.process(handle, arguments...);
   };

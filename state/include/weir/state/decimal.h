@@ -221,7 +221,7 @@ inline constexpr bool kIsDecimal<Decimal<Scale>> = true;
 // The constraint lets a program keep a specialization of its own.
 template <class T>
   requires weir::internal::kIsDecimal<T>
-struct std::hash<T> {
+struct std::hash<T> {  // NOLINT(bugprone-std-namespace-*): allowed
   std::size_t operator()(T number) const { return std::hash<std::int64_t>()(number.unscaled()); }
 };
 /// @endcond

@@ -26,7 +26,7 @@ constexpr bool is_score() {
       std::is_convertible_v<const T&, std::string_view> || requires { typename T::period; } ||
       requires(const T& time) { time.time_since_epoch(); }) {
     return true;
-  } else if constexpr (requires { std::tuple_size<T>::value; }) {
+  } else if constexpr (requires { typename std::tuple_size<T>::type; }) {
     return []<std::size_t... Index>(std::index_sequence<Index...> /*indexes*/) {
       return (is_score<std::remove_cvref_t<std::tuple_element_t<Index, T>>>() && ...);
     }(std::make_index_sequence<std::tuple_size_v<T>>());
