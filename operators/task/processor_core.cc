@@ -46,12 +46,12 @@ void ProcessorCore::make_room() {
 
 // One record may add or delete any number of elements.
 void ProcessorCore::write(state::KeyValueStore& store, ByteView key, NullableBytes value) {
-  using Store = state::KeyValueStore;
+  using Rows = state::KeyValueStore;
   make_room();
-  const Result<Store::Entry*> entry = store.find_or_load(key, Store::hash(key));
+  const Result<Rows::Entry*> entry = store.find_or_load(key, Rows::hash(key));
   if (entry.ok() && undo_ != nullptr) {
     undo_->rows.push_back(
-        {&store, std::string(key), Store::value(**entry).to_owned(), Store::timestamp(**entry)});
+        {&store, std::string(key), Rows::value(**entry).to_owned(), Rows::timestamp(**entry)});
   }
   if (Status done = entry.ok() ? store.put(*entry, value, stored_time()) : entry.status();
       !done.ok()) {
