@@ -76,6 +76,8 @@ TOPIC_JOBS = {"topic": "the hourly window on a stored topic", "columns-64": "the
 # These have a baseline of their own.
 FILE_JOBS = {"threads": ("the window with `--threads 8`", "1.15"),
              **{f"{job}.shuffled": (f"{SPECIAL_READS[job]}, shuffled", "2.0") for job in ("window-json", "rises")},
+             "rolling-1000": ("`rolling` with a frame of 1,000 records", "1.5"),
+             "book-650": ("an order book with 650 levels", "2.0"),
              "durable-words": ("`word_count FILE`, which is durable", "1.5"),
              "topic-64": ("`temperatures` on 64 partitions", "1.2"),
              "produce-csv": ("`weir produce` of CSV", "3.0"),
