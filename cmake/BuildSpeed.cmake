@@ -72,7 +72,7 @@ set(weir_unused_by_demo
   "^state/serde/(field_codec|json_(kept_numbers|labels|layout|reader|scan|writer)|(list|protobuf)_serde|packed_)"
   "^operators/(calendar|changes|join|window|session)/" "^operators/task/(broadcast_|lane_clock)"
   "^operators/aggregate/(column|decimal_sum|distinct_values|partial_values|quantile_sketch|rolling)"
-  "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
+  "^operators/app/(app_pages|app_snapshot_json|lanes_(calls|order|runner|runtime|status)|run_until_signal)"
   "^operators/app/(renamed_topics|replay_plan)" "^operators/plan/user_topics"
   "^operators/optimize/(direct_calls|explain|input_passes|packed_rows)")
 set(weir_used_by_demo
