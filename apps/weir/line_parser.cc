@@ -174,7 +174,7 @@ Result<LineParser> LineParser::create(const ProduceOptions& options,
   parser.csv_.key_fields = options.key_fields;
   parser.csv_.timestamp_field = options.timestamp_field;
   if (options.timestamp_field) {
-    parser.times_.emplace(*options.timestamp_field, parser.csv_.times, notices);
+    parser.times_.emplace(std::vector{*options.timestamp_field}, parser.csv_.times, notices);
   }
   const SchemaInputOptions& schemas = options.schemas;
   if (!schemas.is_used() && (schemas.id_in_header || !schemas.registry.url.empty() ||

@@ -40,6 +40,18 @@ class OnFiles(TicksCase):
         self.assertEqual(self.lines("bare", "--read", "-", *KEY, stdin=ROW.replace(b'"symbol":"A",', b"")),
                          ["\t2026-03-02T08:00:00Z\t3"])
 
+    def test_a_field_without_a_column_is_reported(self) -> None:
+        for kind in "bare", "protobuf":
+            self.assertEqual(self.lines(kind, "--read", "-", *KEY, stdin=b"symbol,at\nA,2026-03-02T08:00:00Z\n"),
+                             ["A\t2026-03-02T08:00:00Z\t0"])
+            self.assertRegex(self.stderr, "stdin:1: .* no column among symbol, at, .* defaults.*: size, fee\n")
+
+    def test_times_in_json_are_read_like_those_in_csv(self) -> None:
+        row = ROW.replace(b"2026-03-02T08:00:00.250Z", b"02/03/2026 09:00")
+        for kind in KINDS:
+            self.assertEqual(self.lines(kind, "--read", "-", *KEY, "--date-format", "dmy", "--time-zone",
+                                        "Europe/Berlin", stdin=row), ["A\t2026-03-02T08:00:00Z\t3"], kind)
+
     def test_fractions_of_a_millisecond_order_the_rows(self) -> None:
         late = ROW.replace(b".250Z", b".250002Z")
         early = ROW.replace(b".250Z", b".250001Z").replace(b":3,", b":4,")

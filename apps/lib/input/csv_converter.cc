@@ -233,20 +233,22 @@ Status CsvConverter::choose_values() {
                     shown_cells(names_),
                     values.is_struct ? "a member of the record" : "a field of the schema"));
   }
-  if (values.is_struct) {
-    return check_members();
-  }
-  if (!unknown.empty()) {
+  if (!values.is_struct && !unknown.empty()) {
     notices_->warn("columns", header_.line,
                    "these columns are not in the value, because the schema lacks them: " +
                        shown_cells(unknown));
   }
-  return {};
+  return check_members();
 }
 
 Status CsvConverter::check_members() const {
+  std::vector<std::string> omitted;
   for (const SchemaField& field : options_.values.fields) {
     if (std::ranges::count(value_members_, json_string(field.name), &Member::name) > 0) {
+      continue;
+    }
+    if (!options_.values.is_struct) {
+      omitted.push_back(field.name);
       continue;
     }
     for (const std::string& name : names_) {
@@ -260,6 +262,12 @@ Status CsvConverter::check_members() const {
       return header_error(problem + "; name the member like its column");
     }
     notices_->warn("columns", header_.line, problem + ", so it is empty");
+  }
+  if (!omitted.empty()) {
+    notices_->warn("columns", header_.line,
+                   fmt::format("these fields of the schema have no column among {}, so they get "
+                               "their defaults, if they have any: {}",
+                               shown_cells(names_), shown_cells(omitted)));
   }
   return {};
 }

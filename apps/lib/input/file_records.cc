@@ -42,6 +42,16 @@ Result<bool> starts_like_json(InputFile& file, const FileFormat& format) {
   }
 }
 
+std::vector<std::string> timestamp_fields(const SchemaLayout& schema) {
+  std::vector<std::string> names;
+  for (const SchemaField& field : schema.fields) {
+    if (field.type == SchemaField::Type::kTimestamp) {
+      names.push_back(field.name);
+    }
+  }
+  return names;
+}
+
 class FileRecords {
  public:
   FileRecords(InputFile& file, const RecordType& type, const FileFormat& format, Notices& notices)
@@ -49,7 +59,8 @@ class FileRecords {
         type_(type),
         format_(format),
         notices_(notices),
-        how_{ValueType::of(type.layout), format, TimeSpelling::of(format, notices)} {}
+        how_{ValueType::of(type.layout), format, TimeSpelling::of(format, notices),
+             timestamp_fields(type.schema)} {}
 
   Status read(const std::string& extension, const Decoding& decoding) {
     if (!how_.type.is_json && !has_text_form(type_.layout)) {

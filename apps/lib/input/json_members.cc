@@ -23,12 +23,15 @@ JsonMembers::JsonMembers(const state::TypeLayout& type, const TimeSpelling& time
                          const FileFormat& format, Notices& notices)
     : format_(&format), notices_(notices), root_(plan(type, "", times, 0)) {}
 
-JsonMembers::JsonMembers(const std::string& name, const TimeSpelling& times, Notices& notices)
+JsonMembers::JsonMembers(const std::vector<std::string>& names, const TimeSpelling& times,
+                         Notices& notices)
     : notices_(notices), keeps_numbers_(times.unit.empty() && times.date_format.empty()) {
-  root_.parts.push_back({name,
-                         "field " + shown_cell(name),
-                         {.name = {}, .is_nullable = true},
-                         TimeColumn(TimeColumn::Kind::kInstant, std::nullopt, times)});
+  for (const std::string& name : names) {
+    root_.parts.push_back({name,
+                           "field " + shown_cell(name),
+                           {.name = {}, .is_nullable = true},
+                           TimeColumn(TimeColumn::Kind::kInstant, std::nullopt, times)});
+  }
 }
 
 JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::string& path,

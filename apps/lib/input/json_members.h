@@ -27,8 +27,8 @@ class JsonMembers {
   // `type`: the argument of a layout "json<...>". Borrows `format` and `notices`.
   JsonMembers(const state::TypeLayout& type, const TimeSpelling& times, const FileFormat& format,
               Notices& notices);
-  // Rewrites only the time in the member `name`, in which a number counts milliseconds.
-  JsonMembers(const std::string& name, const TimeSpelling& times, Notices& notices);
+  // Rewrites only the times in these members. A number stays, unless `times` says how to read it.
+  JsonMembers(const std::vector<std::string>& names, const TimeSpelling& times, Notices& notices);
 
   // Returns `json`, or a text that is valid until the next call. Errors: as TimeColumn::convert().
   Result<std::string_view> convert(std::string_view json, std::uint64_t line);

@@ -13,7 +13,8 @@ class LineConverter final : public RowConverter {
   LineConverter(const Conversion& how, Notices& notices)
       : type_(how.type),
         format_(how.format),
-        members_(type_.document, how.times, format_, notices),
+        members_(how.schema_times.empty() ? JsonMembers(type_.document, how.times, format_, notices)
+                                          : JsonMembers(how.schema_times, how.times, notices)),
         may_be_plain_(type_.is_object && format_.null_markers.empty() &&
                       format_.date_format.empty() && format_.time_unit.empty()) {}
 

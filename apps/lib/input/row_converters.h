@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::cli {
 
@@ -28,6 +29,7 @@ struct Conversion {
   ValueType type;
   const FileFormat& format;
   TimeSpelling times;
+  std::vector<std::string> schema_times;  // the timestamp fields of a Protobuf or Avro record
 };
 
 std::unique_ptr<RowConverter> make_line_converter(const Conversion& how, Notices& notices);
