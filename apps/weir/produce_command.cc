@@ -188,6 +188,7 @@ class ProduceRun {
     const bool has_time =
         record.timestamp != kNoTimestamp && (options_.timestamp_field || !options_.timestamp);
     if (has_time && !record.partition) {
+      check_tie(record, line);
       check_time(record.timestamp, line);
     }
     if (!order_.has_value() && backfill.spreads(record) &&
@@ -204,6 +205,19 @@ class ProduceRun {
       WEIR_TRY(check_groups_are_visible(*admin_));
     }
     return reader;
+  }
+
+  // Only --load can give ties an order that does not depend on their arrival.
+  void check_tie(const log::ProducerRecord& record, std::uint64_t line) {
+    const bool is_tie =
+        record.timestamp == last_time_ && (record.key.is_null() || record.key.view() != last_key_);
+    last_key_ = record.key.view_or_empty();
+    if (is_tie && order_ && order_->is_kept() && !std::exchange(has_warned_of_ties_, true)) {
+      notices_.warn(fmt::format(
+          "{}: records of several keys have the time {}, and the running application can take "
+          "them in another order than a replay; if that matters, write them with its --load",
+          notices_.place(line), event_time_text(record.timestamp)));
+    }
   }
 
   void check_time(Timestamp time, std::uint64_t line) {
@@ -256,7 +270,9 @@ class ProduceRun {
   bool is_pipe_ = false;
   std::optional<WriteOrder> order_;  // once the records are spread over partitions
   Timestamp last_time_ = kNoTimestamp;
+  std::string last_key_;
   bool has_warned_of_times_ = false;
+  bool has_warned_of_ties_ = false;
   Totals totals_;
   WrittenOffsets written_;
   std::vector<Offset> first_ends_;  // of an embedded log, which needs no callback for each record

@@ -506,15 +506,20 @@ class AsAService(JobCase):
                 wait_until(self.stored)
                 self.weir("produce", "in", path, *fields)
                 self.assert_said("application job is running, so each record must be stored")
-                self.weir("produce", "other", path, *fields)
-                self.assertNotIn("is running", self.stderr)
+                self.assertNotIn("another order than a replay", self.stderr)
+                ties = self.file("ties.csv", HEADER + "".join(f"{key},1,{iso(EIGHT + 3600 * 42)}\n" for key in "bbcd"))
+                self.weir("produce", "in", ties, *fields)
+                self.assert_said("line 4: records of several keys have the time 2026-03-04T02:00:00")
+                self.assertEqual(self.stderr.count("another order than a replay"), 1)
+                self.weir("produce", "other", ties, *fields)
+                self.assertNotIn("running", self.stderr)
                 last = self.file("last.csv", f"{HEADER}a,1,{iso(EIGHT + 3600 * 42)}\n")
                 self.weir("produce", "in", last, "--key-field", "shop")
                 self.assert_said("application job is running", "pass --timestamp-field")
             finally:
                 service.terminate()
         self.run_program("hourly", "--finish")
-        self.assertEqual(sum(int(value.split()[1]) for _, value in set(self.stored())), 43)
+        self.assertEqual(sum(int(value.split()[1]) for _, value in set(self.stored())), 47)
 
     def test_produce_warns_once_of_decreasing_times(self):
         self.weir("topic", "create", "in", "--config", "retention.ms=-1")

@@ -45,6 +45,7 @@ class WriteOrder {
                     Destination destination = {});
   // Call it after the last record is stored.
   void finish();
+  bool is_kept() const { return is_kept_; }
 
  private:
   void look_for_reader();
