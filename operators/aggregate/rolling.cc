@@ -6,12 +6,17 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <vector>
 
 namespace weir::internal {
 namespace {
 
 constexpr std::size_t kExactTimeBytes = sizeof(Timestamp) + sizeof(std::int32_t);
+constexpr std::size_t kSizeBytes = sizeof(std::uint32_t);
+constexpr std::size_t kEntryOverhead = kExactTimeBytes + kSizeBytes;
+// With a row for each record, long frames would miss the CPU's caches. A push rewrites one block.
+constexpr std::size_t kBlockBytes = 512;
 constexpr std::int32_t kNanosPerMilli = ExactTime::kNanosMax + 1;
 
 ExactTime load_exact_time(const char* bytes) {
@@ -21,6 +26,17 @@ ExactTime load_exact_time(const char* bytes) {
 void store_exact_time(char* bytes, ExactTime time) {
   store_be(bytes, time.timestamp);
   store_be(bytes + sizeof(Timestamp), time.nanos);
+}
+
+void append_entry(ExactTime time, ByteView row, std::string& block) {
+  const std::size_t begin = block.size();
+  block.append(kExactTimeBytes, '\0').append(row).append(kSizeBytes, '\0');
+  store_exact_time(&block[begin], time);
+  store_be(&block[block.size() - kSizeBytes], static_cast<std::uint32_t>(block.size() - begin));
+}
+
+ByteView row_of(ByteView entry) {
+  return entry.substr(kExactTimeBytes, entry.size() - kEntryOverhead);
 }
 
 ExactTime time_before(ExactTime time, std::chrono::nanoseconds period) {
@@ -68,79 +84,104 @@ bool RollingStacks::begin(ByteView key, std::string& head, std::size_t running_b
     return false;
   }
   const char* const stacks = head.data() + kExactTimeBytes;
-  front_begin_ = load_be<std::uint32_t>(stacks);
-  front_end_ = load_be<std::uint32_t>(stacks + 4);
-  back_size_ = load_be<std::uint32_t>(stacks + 8);
-  front_side_ = stacks[12] != 0;
+  size_ = load_be<std::uint32_t>(stacks);
+  back_blocks_ = load_be<std::uint32_t>(stacks + 4);
+  front_blocks_ = load_be<std::uint32_t>(stacks + 8);
+  popped_bytes_ = load_be<std::uint32_t>(stacks + 12);
   return true;
 }
 
 // The slots are used again, so a frame adds no keys to the store once it has reached its size.
-ByteView RollingStacks::slot(bool side, std::uint32_t index) {
+ByteView RollingStacks::slot(Side side, std::uint32_t index) {
   slot_.clear();
-  Serde<std::int64_t>::write((side ? std::int64_t{1} << 32U : 0) + index, slot_);
+  Serde<std::int64_t>::write((side == Side::kFront ? std::int64_t{1} << 32U : 0) + index, slot_);
   return slot_;
 }
 
-ByteView RollingStacks::row_at(bool side, std::uint32_t index) {
-  const NullableBytes row = rows_.get(key_, slot(side, index));
-  if (row.size() < kExactTimeBytes) {
+ByteView RollingStacks::block_at(Side side, std::uint32_t index) {
+  const NullableBytes block = rows_.get(key_, slot(side, index));
+  if (block.size() < kEntryOverhead) {
     throw_damaged_frame(core_);
   }
-  return row.view();
+  return block.view();
+}
+
+ByteView RollingStacks::last_entry(ByteView block) {
+  const std::size_t size =
+      block.size() < kEntryOverhead ? 0 : load_be<std::uint32_t>(&block[block.size() - kSizeBytes]);
+  if (size < kEntryOverhead || size > block.size()) {
+    throw_damaged_frame(core_);
+  }
+  return block.substr(block.size() - size);
+}
+
+ByteView RollingStacks::front_block() {
+  const ByteView block = block_at(Side::kFront, front_blocks_ - 1);
+  return block.substr(0, block.size() - std::min<std::size_t>(popped_bytes_, block.size()));
 }
 
 bool RollingStacks::is_expired(const Last& frame) {
-  const std::int64_t size = std::int64_t{front_end_ - front_begin_} + back_size_;
-  if (frame.count() > 0 || size == 0) {
-    return size > 0 && size >= frame.count();
+  if (frame.count() > 0 || size_ == 0) {
+    return size_ > 0 && size_ >= frame.count();
   }
-  const ByteView oldest =
-      front_begin_ < front_end_ ? row_at(front_side_, front_begin_) : row_at(!front_side_, 0);
+  const ByteView oldest = front_blocks_ > 0 ? last_entry(front_block()) : block_at(Side::kBack, 0);
   return load_exact_time(oldest.data()) <= time_before(time_, frame.period());
 }
 
 void RollingStacks::flip(const std::function<ByteView(ByteView)>& merge_with_later) {
-  front_side_ = !front_side_;
-  front_begin_ = 0;
-  front_end_ = std::exchange(back_size_, 0);
-  for (std::uint32_t index = front_end_; index-- > 0;) {
-    const ByteView row = row_at(front_side_, index);
-    row_.assign(row.substr(0, kExactTimeBytes))
-        .append(merge_with_later(row.substr(kExactTimeBytes)));
-    rows_.write(key_, slot_, ByteView(row_));
+  block_.clear();
+  while (back_blocks_ > 0) {
+    const std::string back(block_at(Side::kBack, --back_blocks_));
+    rows_.write(key_, slot_, {});
+    for (ByteView rest = back; !rest.empty();) {
+      const ByteView entry = last_entry(rest);
+      rest.remove_suffix(entry.size());
+      append_entry(load_exact_time(entry.data()), merge_with_later(row_of(entry)), block_);
+      if (block_.size() >= kBlockBytes || (rest.empty() && back_blocks_ == 0)) {
+        rows_.write(key_, slot(Side::kFront, front_blocks_++), ByteView(block_));
+        block_.clear();
+      }
+    }
   }
 }
 
 void RollingStacks::expire(const Last& frame,
                            const std::function<ByteView(ByteView)>& merge_with_later) {
-  while (is_expired(frame)) {
-    if (front_begin_ == front_end_) {
+  for (; is_expired(frame); --size_) {
+    if (front_blocks_ == 0) {
       flip(merge_with_later);
     }
-    rows_.write(key_, slot(front_side_, front_begin_++), {});
+    const ByteView block = front_block();
+    if (const std::size_t bytes = last_entry(block).size(); bytes < block.size()) {
+      popped_bytes_ += static_cast<std::uint32_t>(bytes);
+    } else {
+      rows_.write(key_, slot(Side::kFront, --front_blocks_), {});
+      popped_bytes_ = 0;
+    }
   }
 }
 
 bool RollingStacks::push(ByteView row) {
-  if (back_size_ == UINT32_MAX) {
+  if (size_ == UINT32_MAX) {
     throw_returned(Error(Errc::kInvalidRecord, "the frame is full; use a shorter one"));
   }
-  row_.assign(kExactTimeBytes, '\0').append(row);
-  store_exact_time(row_.data(), time_);
-  rows_.write(key_, slot(!front_side_, back_size_++), ByteView(row_));
+  const ByteView last = back_blocks_ == 0 ? ByteView() : block_at(Side::kBack, back_blocks_ - 1);
+  const bool is_first = last.empty();
+  block_.assign(last.size() < kBlockBytes ? last : ByteView());
+  back_blocks_ += block_.empty() ? 1U : 0U;
+  append_entry(time_, row, block_);
+  rows_.write(key_, slot(Side::kBack, back_blocks_ - 1), ByteView(block_));
   store_exact_time(head_->data(), time_);
   char* const stacks = head_->data() + kExactTimeBytes;
-  store_be(stacks, front_begin_);
-  store_be(stacks + 4, front_end_);
-  store_be(stacks + 8, back_size_);
-  stacks[12] = front_side_ ? 1 : 0;
-  return back_size_ == 1;
+  store_be(stacks, ++size_);
+  store_be(stacks + 4, back_blocks_);
+  store_be(stacks + 8, front_blocks_);
+  store_be(stacks + 12, popped_bytes_);
+  return is_first;
 }
 
 NullableBytes RollingStacks::front() {
-  return front_begin_ == front_end_ ? NullableBytes()
-                                    : row_at(front_side_, front_begin_).substr(kExactTimeBytes);
+  return front_blocks_ == 0 ? NullableBytes() : row_of(last_entry(front_block()));
 }
 
 // The stored frames fit only these columns, so the parameters make the upgrade check refuse others.

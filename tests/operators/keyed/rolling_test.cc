@@ -3,10 +3,12 @@
 #include "tests/support/succeeds.h"
 
 #include <weir/operators/testing/topology_test_driver.h>
+#include <weir/runtime/endian.h>
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <utility>
@@ -110,10 +112,32 @@ void expect_near(const Stats& actual, const Stats& expected) {
   }
 }
 
+// Each entry of a block ends with its size.
+Number entries_of(ByteView block) {
+  Number entries = 0;
+  for (; !block.empty(); ++entries) {
+    block.remove_suffix(load_be<std::uint32_t>(&block[block.size() - sizeof(std::uint32_t)]));
+  }
+  return entries;
+}
+
+// Only one block of each key can have records that have left.
+void expect_stored_records(Driver& driver, Number records, Number keys) {
+  Number entries = 0;
+  Number largest = 0;
+  for (const auto& block : driver.rows("stats-frame")) {
+    entries += entries_of(block.value);
+    largest = std::max(largest, entries_of(block.value));
+  }
+  EXPECT_GE(entries, records);
+  EXPECT_LE(entries, records + (keys * (largest - 1)));
+}
+
 TEST(RollingValues, FollowTheirDefinitionsWithTiesGapsAndMissingValues) {
   Rng rng(testing::seed_of_run());
-  for (const Last frame : {Last::records(1), Last::records(7), Last{microseconds(1)},
-                           Last{microseconds(1500)}, Last{std::chrono::milliseconds(9)}}) {
+  for (const Last frame :
+       {Last::records(1), Last::records(7), Last::records(30), Last{microseconds(1)},
+        Last{microseconds(1500)}, Last{std::chrono::milliseconds(9)}}) {
     Driver driver(rolling_ticks(frame));
     std::map<Text, std::vector<Tick>> keys;
     Instant now(std::chrono::hours(1));
@@ -131,7 +155,7 @@ TEST(RollingValues, FollowTheirDefinitionsWithTiesGapsAndMissingValues) {
       expect_near(result.value.value(), expected_stats(keys[key], frame));
     }
     const auto size_of = [&](const char* key) { return expected_stats(keys[key], frame).ticks; };
-    EXPECT_EQ(std::ssize(driver.rows("stats-frame")), size_of("k") + size_of("kk"));
+    expect_stored_records(driver, size_of("k") + size_of("kk"), 2);
   }
 }
 

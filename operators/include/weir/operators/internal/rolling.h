@@ -39,25 +39,29 @@ class RollingStacks {
   char* running() { return head_->data() + kHeadBytes; }
 
  private:
-  static constexpr std::size_t kHeadBytes = 25;
+  enum class Side : std::uint8_t { kBack, kFront };
+  static constexpr std::size_t kHeadBytes = 28;
 
   bool is_expired(const Last& frame);
   void flip(const std::function<ByteView(ByteView)>& merge_with_later);
-  ByteView slot(bool side, std::uint32_t index);
-  // With its time. Throws if it is missing.
-  ByteView row_at(bool side, std::uint32_t index);
+  ByteView slot(Side side, std::uint32_t index);
+  // These throw if the stores are damaged.
+  ByteView block_at(Side side, std::uint32_t index);
+  ByteView last_entry(ByteView block);
+  // The top block of the front, without the entries that have left.
+  ByteView front_block();
 
   ProcessorCore& core_;
   MapRows rows_;
   ByteView key_;
   std::string* head_ = nullptr;
   ExactTime time_;
-  bool front_side_ = false;
-  std::uint32_t front_begin_ = 0;
-  std::uint32_t front_end_ = 0;
-  std::uint32_t back_size_ = 0;
+  std::uint32_t size_ = 0;
+  std::uint32_t back_blocks_ = 0;
+  std::uint32_t front_blocks_ = 0;
+  std::uint32_t popped_bytes_ = 0;
   std::string slot_;
-  std::string row_;
+  std::string block_;
 };
 
 // The head of RollingStacks, the aggregate of the back with its states, and the values of previous().
