@@ -81,6 +81,22 @@ void add_timer_stores(const Plan& plan, const PlanNode& node, UserTopics& topics
   }
 }
 
+void add_order(const Plan& plan, const OrderPlan& order, UserTopics& topics) {
+  for (auto& [name, input] : topics.inputs) {
+    input.tie_rank = order.ranks.at(name);
+    for (std::size_t i = 0; i < order.parts.size(); ++i) {
+      const SubTopology& part = plan.sub_topologies[i];
+      if (std::ranges::count(part.source_topics, name) == 0) {
+        continue;
+      }
+      input.merges_partitions = input.merges_partitions || order.parts[i].is_ordered();
+      input.merges_topics =
+          input.merges_topics || input.merges_partitions || part.source_topics.size() > 1;
+      input.feeds_lanes = input.feeds_lanes || part.lanes.has_value();
+    }
+  }
+}
+
 RecordProbe global_table_probe(SerdeFactory values) {
   return [values](const RecordView& record, const TopicPartition& partition,
                   const SerdeEnvironment* serdes) -> Result<ExactTime> {
@@ -113,7 +129,8 @@ UserTopics user_topics(const Topology& topology) {
   const Plan& plan = topology.plan();
   UserTopics topics;
   topics.has_stores = !plan.stores.empty();
-  const OrderPlan order = plan_order(with_ordered_stages(topology, {}).plan());
+  const Topology staged = with_ordered_stages(topology, {});
+  const OrderPlan order = plan_order(staged.plan());
   topics.has_rejoining_branches = !order.branches.empty();
   topics.has_ordered_topics = !order.topics.empty();
   topics.merges_partitions =
@@ -131,9 +148,7 @@ UserTopics user_topics(const Topology& topology) {
       topics.time_zone = node.windows->shape->calendar->zone_name();
     }
   }
-  for (auto& [name, input] : topics.inputs) {
-    input.tie_rank = order.ranks.at(name);
-  }
+  add_order(staged.plan(), order, topics);
   topics.has_lanes = std::ranges::count(plan.nodes, NodeKind::kLanes, &PlanNode::kind) > 0;
   topics.has_indirect_lanes =
       std::ranges::any_of(plan.sub_topologies, [&](const SubTopology& part) {

@@ -175,6 +175,27 @@ TEST_P(Started, DeliversEachKeyInOrderBeforeDrainReturns) {
 }
 
 // A call that begins after another has returned must get a higher number.
+// Without a timestamp function, many records have the same time.
+TEST_P(Started, KeepsTheOrderOfSendsAcrossTopicsAndPartitions) {
+  static constexpr std::array<Topic<Text, std::int64_t>, 2> kSides{{{"a"}, {"b"}}};
+  StreamBuilder builder;
+  const auto side = [&builder](std::size_t index) {
+    return builder.from(kSides[index]).group_by([](std::int64_t /*number*/) { return Text(); });
+  };
+  const auto copy = [](const auto& record, auto& key) { key.forward(record.value); };
+  side(0).connect(side(1)).process<void, std::int64_t>("copy", copy, copy).to(kOut);
+  Numbers sent(400);
+  std::iota(sent.begin(), sent.end(), 0);
+  Numbers received;
+  EmbeddedApp app = start(std::move(builder), options(GetParam())).value();
+  ASSERT_TRUE(app.receive(kOut, [&](const auto& out) { received.push_back(out.value); }).ok());
+  for (const std::int64_t number : sent) {
+    ASSERT_TRUE(app.send(kSides[number % 7 < 3 ? 1 : 0], std::to_string(number % 5), number).ok());
+  }
+  ASSERT_TRUE(succeeds(app.drain(kPatience)));
+  EXPECT_EQ(received, sent);
+}
+
 TEST_P(Started, CallsAreLinearizable) {
   constexpr std::size_t kThreads = 9;
   constexpr std::size_t kCalls = 20;

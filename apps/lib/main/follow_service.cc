@@ -77,8 +77,7 @@ class FollowFeeder final : public cli::Feeder {
                    : Status());
       Headers headers;
       if (is_spread_ && numbers_rows_) {
-        internal::add_row_number(
-            static_cast<std::uint32_t>(std::min<std::uint64_t>(row.line, UINT32_MAX)), headers);
+        internal::add_row_number(internal::wrapped_row_number(row.line), headers);
       }
       if (position_.has_value()) {
         headers.add(cli::FollowPosition::kHeader, ByteView(position_->header(row.line)));

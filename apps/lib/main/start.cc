@@ -1,6 +1,7 @@
 #include "apps/lib/import/core/history_config.h"
 #include "apps/lib/main/app_log.h"
 #include "apps/lib/main/load_command.h"
+#include "apps/lib/main/send_order.h"
 #include "apps/lib/main/topic_receiver.h"
 #include "apps/lib/main/topic_trimmer.h"
 
@@ -100,6 +101,7 @@ class EmbeddedApp::Impl final : public internal::HostOwned {
   main_program::AppLog log_;
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<App> app_;
+  main_program::SendOrder order_{topics_};
   std::unique_ptr<log::Producer> producer_;
   Mutex turn_;  // of the callbacks
   mutable Mutex
@@ -117,6 +119,12 @@ Status EmbeddedApp::Impl::open(const Topology& topology, const StartOptions& opt
   producing.linger_ms = 0;
   producing.batch_size = 64 << 10;
   WEIR_TRY_ASSIGN(producer_, log::Producer::open(backend(), producing));
+  for (const auto& [name, input] : topics_.inputs) {
+    WEIR_TRY_ASSIGN(const TopicDescription topic, backend().admin().describe_topic(name));
+    if (topic.partitions > 1) {
+      order_.note_partitions();
+    }
+  }
   app_ = std::make_unique<App>(topology, log_.adapt(options.settings), backend(),
                                log_.environment(*executor_));
   return app_->start();
@@ -178,8 +186,10 @@ Status EmbeddedApp::Impl::begin_sending() {
 
 Status EmbeddedApp::Impl::send(const log::ProducerRecord& record) {
   WEIR_TRY(begin_sending());
-  return producer_->send(record, [this](const Result<log::RecordMetadata>& written) {
-    if (!written.ok()) {
+  return order_.send(*producer_, record, [this](const Result<log::RecordMetadata>& written) {
+    if (written.ok() && written->partition.partition != PartitionId(0)) {
+      order_.note_partitions();  // the topic may have grown
+    } else if (!written.ok()) {
       fail(Error(written.error())
                .with_context("a record of send() may not be stored; start the application again "
                              "and send what its input lacks"));
@@ -227,7 +237,7 @@ Result<std::vector<internal::CallReply>> EmbeddedApp::Impl::call(log::ProducerRe
   Headers headers(request.headers);
   headers.add(internal::kCallHeader, ByteView(call->id()));
   request.headers = headers.view();
-  WEIR_TRY(producer_->send(request, [call](const Result<log::RecordMetadata>& written) {
+  WEIR_TRY(order_.send(*producer_, request, [call](const Result<log::RecordMetadata>& written) {
     if (written.ok()) {
       call->note_written(written->partition.partition, written->offset);
     } else {

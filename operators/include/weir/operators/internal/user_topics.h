@@ -29,6 +29,10 @@ struct UserTopic {
   TimestampExtractor row_time = {};   // takes such a row
   bool has_packed_rows = false;
   std::size_t tie_rank = 0;  // of an input; on equal times, the lower one comes first
+  // Of an input: whether results can depend on its order with other topics, and between its partitions.
+  bool merges_topics = false;
+  bool merges_partitions = false;
+  bool feeds_lanes = false;  // directly
 };
 
 // The topics that a topology names, without its internal ones, and what a run on files must know.

@@ -60,8 +60,9 @@ class EmbeddedApp {
   /// Calls `close()` unless that was done, and logs its error.
   ~EmbeddedApp();
 
-  /// Queues a record. The records of a key keep the order of `send()` and `call()`. A record is
-  /// stored moments later, and certainly when `drain()` or `close()` has succeeded.
+  /// Queues a record. It is stored moments later, and certainly when `drain()` or `close()` has
+  /// succeeded. Records reach the application in the order of `send()` and `call()`. If it merges the
+  /// record's topic or partition with that of the last one, this waits until that one is stored.
   ///
   /// Bounds: those of `log::Producer`, which blocks while 32 MiB are not yet stored.
   ///
