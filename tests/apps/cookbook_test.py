@@ -1,4 +1,4 @@
-"""The cookbook's programs with two inputs, whose records often have equal times."""
+"""The cookbook's programs on records that often have equal times, and on bad input."""
 import collections
 import pathlib
 import random
@@ -45,6 +45,13 @@ class OrderValidation(Case):
         output = self.run_program("order_validation", "--limit", "25", "--read", self.files[0], "--read", self.files[1])
         self.assertEqual(sorted(output.decode().splitlines()), self.expected)
 
+    def test_the_checks_of_a_dropped_order_do_not_count_when_it_is_sent_again(self):
+        orders = HEADER + "".join(f"{name},ann,p0,1,{price},2026-03-02T08:{minute}:00Z\n"
+                                  for name, price, minute in (("o1", 1, "10"), ("o2", 6, "00"), ("o2", 6, "20")))
+        output = self.run_program("order_validation", "--limit", "5", "--as-written", "--read", "orders=-", "--read",
+                                  self.files[1], stdin=orders.encode(), code=1)
+        self.assertEqual(output, b"o1\tok ok ok\no2\tok limit ok\n")
+
     def test_a_load_keeps_the_order_of_ties_for_a_running_service(self):
         def stored():
             return sorted(self.weir("consume", "verdicts", "--print-key").decode().splitlines())
@@ -62,3 +69,23 @@ class OrderValidation(Case):
             finally:
                 service.terminate()
         self.assertEqual(stored(), self.expected)
+
+
+class BadInput(Case):
+    def embedded(self, program, text):
+        return subprocess.run(self.command(program)[:1], input=text, text=True, cwd=self.folder, capture_output=True,
+                              check=False)
+
+    def test_the_order_book_names_a_bad_line(self):
+        for line in "A BID 10 1", "A bid 10", "A bid 9 -5", "A bid 9 x":
+            done = self.embedded("order_book", line)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(f"expected SYMBOL bid|ask PRICE SIZE: {line}\n", done.stderr)
+
+    def test_a_request_without_text_leaves_the_next_one(self):
+        self.assertIn("ann: booked Paris", self.embedded("chat_backend", "bob\nann to Paris\n").stdout)
+
+    def test_a_rule_cannot_look_back_beyond_the_history(self):
+        self.run_program("fraud_rules", "--read", "rules=-", code=1,
+                         stdin=b"name,limit,minutes,at\nweek,100,10080,2026-03-02T08:00:00Z\n")
+        self.assertIn("rule week is longer than the history", self.stderr)
