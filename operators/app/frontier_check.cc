@@ -51,6 +51,19 @@ Result<std::vector<ReadRange>> read_ranges(Admin& admin, const OrderStage& stage
   return ranges;
 }
 
+Result<std::vector<Offset>> read_ends(Admin& admin, const OrderStage& stage) {
+  if (!stage.partitions.empty() && std::ranges::count(stage.is_stable_only, true) == 0) {
+    Result<std::vector<Offset>> ends = admin.list_high_watermarks(stage.partitions);
+    if (ends.ok() || ends.error().code() != Errc::kUnknownTopic) {
+      return ends;
+    }
+  }
+  WEIR_TRY_ASSIGN(const std::vector<ReadRange> ranges, read_ranges(admin, stage));
+  std::vector<Offset> ends(ranges.size());
+  std::ranges::transform(ranges, ends.begin(), &ReadRange::end);
+  return ends;
+}
+
 FrontierCheck::FrontierCheck(std::vector<OrderStage> stages) {
   for (OrderStage& inputs : stages) {
     stages_.push_back({.inputs = std::move(inputs)});

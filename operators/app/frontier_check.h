@@ -34,6 +34,8 @@ struct ReadRange {
   Offset end = kNoOffset;
 };
 Result<std::vector<ReadRange>> read_ranges(Admin& admin, const OrderStage& stage);
+// Only their ends, which usually takes fewer requests.
+Result<std::vector<Offset>> read_ends(Admin& admin, const OrderStage& stage);
 
 // Finds the stamp below which some stages have processed and committed everything that was stored
 // when a round began (docs/adr/0017-event-time-order.md).

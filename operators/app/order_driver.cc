@@ -378,13 +378,13 @@ Result<std::vector<std::vector<Offset>>> OrderDriver::read_ends(std::span<Task* 
       inputs.is_stable_only.push_back(board_.is_stable_only(partition.topic));
     }
   }
-  WEIR_TRY_ASSIGN(const std::vector<ReadRange> ranges,
-                  read_ranges(core_.backend().admin(), inputs));
+  WEIR_TRY_ASSIGN(const std::vector<Offset> all,
+                  internal::read_ends(core_.backend().admin(), inputs));
   std::vector<std::vector<Offset>> ends;
-  auto range = ranges.begin();
+  auto next = all.begin();
   for (const Task* task : tasks) {
     for (Offset& end : ends.emplace_back(task->inputs().size())) {
-      end = (range++)->end;
+      end = *next++;
     }
   }
   return ends;

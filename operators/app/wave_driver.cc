@@ -222,13 +222,13 @@ Result<bool> WaveDriver::are_topics_empty() {
     }
   }
   stage.is_stable_only.assign(fetched.size(), false);
-  const Result<std::vector<ReadRange>> ranges = read_ranges(core_.backend().admin(), stage);
+  const Result<std::vector<Offset>> ends = read_ends(core_.backend().admin(), stage);
   ends_rested_at_ = core_.backend().is_shared() ? now() + kEndsPause : MonotonicTime();
-  if (!ranges.ok()) {
-    return is_retriable(ranges.error().code()) ? Result<bool>(false) : ranges.error();
+  if (!ends.ok()) {
+    return is_retriable(ends.error().code()) ? Result<bool>(false) : ends.error();
   }
-  return std::ranges::equal(*ranges, fetched, [](const ReadRange& range, Offset position) {
-    return range.end != kNoOffset && position == range.end;
+  return std::ranges::equal(*ends, fetched, [](Offset end, Offset position) {
+    return end != kNoOffset && position == end;
   });
 }
 

@@ -113,15 +113,15 @@ Status WaveGroup::begin_round() {
   }
   growth_version_ = core_.growth().version();
   OrderStage stage;
-  const Result<std::vector<ReadRange>> ranges =
-      list_inputs(stage) ? read_ranges(core_.backend().admin(), stage)
-                         : Error(Errc::kUnavailable, "an input is growing");
-  if (!ranges.ok()) {
+  const Result<std::vector<Offset>> ends = list_inputs(stage)
+                                               ? read_ends(core_.backend().admin(), stage)
+                                               : Error(Errc::kUnavailable, "an input is growing");
+  if (!ends.ok()) {
     inputs_.clear();
-    return ranges.error();
+    return ends.error();
   }
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
-    inputs_[i].end = (*ranges)[i].end;
+    inputs_[i].end = (*ends)[i];
   }
   return {};
 }

@@ -1,5 +1,7 @@
 #include <weir/runtime/backend.h>
 
+#include <algorithm>
+
 namespace weir {
 
 Result<std::vector<PartitionOffsets>> Admin::list_partition_offsets(
@@ -11,6 +13,14 @@ Result<std::vector<PartitionOffsets>> Admin::list_partition_offsets(
     all.push_back(found);
   }
   return all;
+}
+
+Result<std::vector<Offset>> Admin::list_high_watermarks(
+    std::span<const TopicPartition> partitions) {
+  WEIR_TRY_ASSIGN(const std::vector<PartitionOffsets> all, list_partition_offsets(partitions));
+  std::vector<Offset> ends(all.size());
+  std::ranges::transform(all, ends.begin(), &PartitionOffsets::high_watermark);
+  return ends;
 }
 
 Status Admin::delete_partition_records(

@@ -94,6 +94,9 @@ TEST_P(BackendContract, ReportsAPositionOutsideTheLog) {
   EXPECT_EQ(offsets.at(0).high_watermark, Offset(0));
   EXPECT_EQ(offsets.at(1).log_start, Offset(2));
   EXPECT_EQ(offsets.at(1).high_watermark, Offset(3));
+  EXPECT_EQ(must(admin().list_high_watermarks(
+                std::vector<TopicPartition>{{partition.topic, PartitionId(1)}, partition})),
+            (std::vector{Offset(0), Offset(3)}));
 
   const auto source = source_of({partition});
   EXPECT_TRUE(fails(first_error(*source), Errc::kOffsetOutOfRange));

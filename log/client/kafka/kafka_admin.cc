@@ -282,6 +282,17 @@ Result<std::vector<PartitionOffsets>> KafkaAdmin::list_partition_offsets(
   return all;
 }
 
+Result<std::vector<Offset>> KafkaAdmin::list_high_watermarks(
+    std::span<const TopicPartition> partitions) {
+  WEIR_TRY_ASSIGN(OffsetMap found, query_offsets(client_, partitions, RD_KAFKA_OFFSET_END));
+  std::vector<Offset> ends;
+  ends.reserve(partitions.size());
+  for (const TopicPartition& name : partitions) {
+    ends.push_back(found[name]);
+  }
+  return ends;
+}
+
 Result<PartitionOffsets> KafkaAdmin::offsets(const TopicPartition& partition) {
   WEIR_TRY_ASSIGN(const auto all, list_partition_offsets({&partition, 1}));
   return all.front();

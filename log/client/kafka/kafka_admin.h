@@ -26,6 +26,8 @@ class KafkaAdmin final : public Admin {
   Result<PartitionOffsets> offsets(const TopicPartition& partition) override;
   Result<std::vector<PartitionOffsets>> list_partition_offsets(
       std::span<const TopicPartition> partitions) override;
+  Result<std::vector<Offset>> list_high_watermarks(
+      std::span<const TopicPartition> partitions) override;
   Result<std::optional<Offset>> offset_for_time(const TopicPartition& partition,
                                                 Timestamp time) override;
   Result<std::optional<Offset>> epoch_end_offset(const TopicPartition& /*partition*/,

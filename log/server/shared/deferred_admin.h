@@ -102,6 +102,11 @@ class DeferredAdmin final : public Admin {
     WEIR_TRY_ASSIGN(Backend* const log, connect_());
     return log->admin().list_partition_offsets(partitions);
   }
+  Result<std::vector<Offset>> list_high_watermarks(
+      std::span<const TopicPartition> partitions) override {
+    WEIR_TRY_ASSIGN(Backend* const log, connect_());
+    return log->admin().list_high_watermarks(partitions);
+  }
 
  private:
   const std::function<Result<Backend*>()> connect_;

@@ -249,6 +249,10 @@ class Admin {
   virtual Result<std::vector<PartitionOffsets>> list_partition_offsets(
       std::span<const TopicPartition> partitions);
 
+  /// Returns only the high watermarks of list_partition_offsets(), with a third of its requests.
+  virtual Result<std::vector<Offset>> list_high_watermarks(
+      std::span<const TopicPartition> partitions);
+
   /// Calls delete_records() for several partitions, each with its `before`. A remote backend sends
   /// one request to each leader. After an error, some of the partitions may have been changed.
   virtual Status delete_partition_records(
