@@ -19,7 +19,7 @@ void PassedInput::receive(const Exchange::Delivery& delivery) {
     return;
   }
   if (order != nullptr) {
-    order->observe(delivery.records);
+    order->observe(index_, delivery.records);
   }
   task_.fifos().pass(index_, delivery.records);
 }

@@ -323,6 +323,9 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
                                     source_of(parts_.order->ranks.at(topic), id().partition),
                                     parts_.order->topics.contains(topic)};
     options.branch = parts_.order->branches.contains(topic) ? parts_.order->branches.at(topic) : 0;
+    if (!options.is_ordered && parts_.plan->is_repartition_topic(topic)) {
+      options.closing = &times_.closing_span();
+    }
     if (parts_.order->tie_users.contains(topic) && parts_.warnings != nullptr) {
       options.ties.emplace(*parts_.plan, parts_.order->tie_users.at(topic), *parts_.warnings);
     }
@@ -381,7 +384,7 @@ void Task::admit(std::size_t index, std::size_t wanted) {
 
 void Task::enqueue(std::size_t index, RecordBlock block) {
   if (order_ != nullptr) {
-    order_->observe(block.records);
+    order_->observe(index, block.records);
   }
   Flow flow;
   flow.record.topic = topic_in_program(&*parts_.plan, inputs_[index].topic);

@@ -65,10 +65,10 @@ void TaskOrder::take_back(std::size_t input) {
   }
 }
 
-void TaskOrder::observe(std::span<const RecordView> records) {
+void TaskOrder::observe(std::size_t input, std::span<const RecordView> records) {
   if (options_.holds || options_.shares_time) {
     for (const RecordView& record : records) {
-      seen_ = std::max(seen_, record.timestamp);
+      seen_ = std::max(seen_, time_of(input, record));
     }
   }
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/task/input_progress.h"
+#include "operators/task/operator_times.h"
 #include "operators/task/ordered_input.h"
 #include "operators/task/partition_group.h"
 #include "operators/task/stamper.h"
@@ -43,6 +44,8 @@ class TaskOrder {
     bool is_ordered = false;
     std::optional<TieWatch> ties = {};
     std::size_t branch = 0;  // of inputs whose records have equal stamps, the lowest comes first
+    // Of a repartition topic without stamps. Its results of the end of the input stay in that span.
+    const ClosingSpan* closing = nullptr;
   };
 
   // Borrows `fifos`, which has an entry for every input, and `late`.
@@ -64,7 +67,7 @@ class TaskOrder {
   void pass(std::size_t input, const OrderedInput::Released& records);
   void take_back(std::size_t input);
   // Announces the records of a direct input.
-  void observe(std::span<const RecordView> records);
+  void observe(std::size_t input, std::span<const RecordView> records);
   // Whether an ordered input should not be fetched for now.
   bool is_full(std::size_t input, std::size_t records_max) const;
 
@@ -162,10 +165,16 @@ class TaskOrder {
     std::vector<Offset> ends;
   };
 
+  Timestamp time_of(std::size_t fifo, const RecordView& record) const {
+    const ClosingSpan* const closing = inputs_[fifo].options.closing;
+    const bool has_ended =
+        closing != nullptr && closing->until >= std::max<Timestamp>(last_.time, 0);
+    return has_ended ? std::min(record.timestamp, closing->until) : record.timestamp;
+  }
   // The stamp of a record in a FIFO, unless it is out of order.
   Stamp key_of(std::size_t fifo, const RecordView& record, std::uint64_t source) const {
     const std::int32_t nanos = fifos_.nanos_of(fifo, record);
-    const Stamp key{record.timestamp, nanos == 0 ? source : fractional_source(source, nanos)};
+    const Stamp key{time_of(fifo, record), nanos == 0 ? source : fractional_source(source, nanos)};
     const std::uint32_t row = fifos_.row_number_of(fifo, record);
     return row == 0 ? key : numbered_stamp(key, row);
   }

@@ -52,8 +52,10 @@ class SessionAggregator final : public WindowAggregator {
     // Older rows may or may not have been deleted, which must not affect the results.
     const Timestamp now =
         std::max(store_.observed_time(), open_from() == 0 ? 0 : shape().closes_at(open_from()) - 1);
-    const Timestamp kept_from = std::max<Timestamp>(0, now - store_.schema().retention_ms) -
-                                store_.schema().extra_retention_ms;
+    const Timestamp kept_from =
+        std::min(std::max<Timestamp>(0, now - store_.schema().retention_ms) -
+                     store_.schema().extra_retention_ms,
+                 needed_from());
     const std::int64_t gap = shape().size_ms;
     neighbors_.clear();
     check(store_.find_sessions(

@@ -83,7 +83,11 @@ void SuppressNodeBase::hold(const SuppressedChange& change, Flow& flow) {
                                   .old_value = change.old_value,
                                   .new_value = change.new_value,
                                   .buffer_time = buffer_time}));
-  advance_time(clock_.admit(time), flow);
+  // Unless the schedule flushes it, the window's cache has updates from before the clock's limit.
+  // The later ones are at most the lag older than this one.
+  const NodeRelease& plan = clock_.plan();
+  const std::int64_t lag_ms = plan.role == ReleaseRole::kNone ? plan.record_lag_ms.value_or(0) : 0;
+  advance_time(std::min(clock_.admit(time), time - lag_ms), flow);
   if (is_over_bound()) {
     const bool by_records = buffer_->size() > options_.records_max;
     site_.task.fail(Error(

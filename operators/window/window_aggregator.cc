@@ -278,9 +278,19 @@ bool WindowAggregator::forwards_delete(Timestamp position) const {
          position >= rows_.visible_from();
 }
 
+// At the end of the input, records can be any distance ahead of an operator that lags. A sliding
+// window takes its aggregate from an earlier one, which may be closed.
+Timestamp WindowAggregator::needed_from() const {
+  if (!clock_.is_limited()) {
+    return INT64_MAX;
+  }
+  return open_from_ - (shape_.kind == WindowKind::kSliding ? shape_.size_ms : 0);
+}
+
 // Kafka Streams finds expired windows in its record cache, but not in its store.
 Timestamp WindowAggregator::readable_from() const {
-  return rows_.visible_from() - (cache_.is_caching() ? rows_.schema().extra_retention_ms : 0);
+  const std::int64_t extra_ms = cache_.is_caching() ? rows_.schema().extra_retention_ms : 0;
+  return std::min(rows_.visible_from() - extra_ms, needed_from());
 }
 
 void WindowAggregator::emit(const Entry& entry, NullableBytes old_value, Flow& flow) {
@@ -345,7 +355,7 @@ void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
   open_from_ = after;
   next_close_ = shape_.closes_at(open_from_);
   if (!emits_on_close() && clock_.is_limited()) {
-    retain_unemitted();  // at the end of the input, records can be any distance ahead
+    retain_unemitted();
   }
   if (!emits_on_close() || after == before) {
     return;
@@ -391,11 +401,12 @@ void WindowAggregator::emit_closed(ByteView first_row, const Flow& flow) {
 
 void WindowAggregator::retain_unemitted() {
   const ByteView next_row = release_.is_paused() ? release_.cursor() : ByteView();
+  const Timestamp needed = std::min(open_from_, needed_from());
   rows_.retain_from(next_row.size() < sizeof(Timestamp)
-                        ? open_from_
-                        : state::TimedStore::load_time(next_row.data()));
+                        ? needed
+                        : std::min(needed_from(), state::TimedStore::load_time(next_row.data())));
   if (states_ != nullptr) {
-    states_->retain_from(open_from_);
+    states_->retain_from(needed);
   }
 }
 

@@ -141,6 +141,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   Timestamp open_from() const { return open_from_; }
   // Time windows at lower positions count as absent.
   Timestamp readable_from() const;
+  // The rows from here on count although later ones have expired them. INT64_MAX if none can have.
+  Timestamp needed_from() const;
   // Whether other inputs can cause windows to expire that are still open for this one.
   bool can_lag() const { return options_.clock == WindowClock::kPerInput; }
   bool emits_on_close() const { return options_.emit == Emit::kOnClose; }

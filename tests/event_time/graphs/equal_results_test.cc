@@ -43,5 +43,19 @@ TEST(Graphs, GiveTheSerialResultsInRareCases) {
   }
 }
 
+// The cache before a suppress has older windows than the update that it flushes first. A result of
+// the end of the input returns through a foreign-key join to a table that expires. Timers give
+// windows a record that is more than their retention ahead of the next ones.
+TEST(Graphs, GiveTheSerialResultsBehindWithheldResults) {
+  constexpr std::size_t kForms = 96;
+  Checker checker(compare_with_reference);
+  for (const std::uint64_t seed : {475U, 1029U, 670U}) {
+    checker.expect_to_pass(generate_graph(seed, kForms), draw_run(seed, Mode::kService));
+  }
+  Graph sliding = generate_graph(670, kForms);
+  sliding.nodes.back().window = Window::kSliding;
+  checker.expect_to_pass(sliding, draw_run(670, Mode::kService));
+}
+
 }  // namespace
 }  // namespace weir::test::graphs::equal_results_test
