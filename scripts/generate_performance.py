@@ -42,10 +42,11 @@ JOBS = {
     "nexmark": "--one-thread",
     "second-thread": "",
     "ordinary": "--baseline-dir ../weir-0.6/build/bin --latency-config weir.commit.early=immediately",
-    "ordinary.special": "special --rounds 1 --baseline-dir ../weir-0.6/build/bin",
+    "ordinary.special": "special --baseline-dir ../weir-0.6/build/bin",
     "large-state": "--flink-share 0.125",
     "kafka-streams": "",
     "kafka-latency": "",
+    "kafka-traffic": "--baseline-dir ../weir-0.6/build/bin",
     "server": "",
     "share": "--records 2000000",
     "tiering": "--only replay --mebibytes 1024",
@@ -245,6 +246,15 @@ def kafka_latency() -> str:
     return table(["", "median", "ratio", "p99"], rows, "kafka-latency")
 
 
+def kafka_traffic() -> str:
+    job = "kafka-traffic"
+    rows = {f"{instances}: {label}": f"{case}.{metric}" for case, instances in (("1", "one instance"), ("6", "six"))
+            for metric, label in (("requests", "requests"), ("bytes", "bytes"), ("median_latency", "median latency"))}
+    rows["two: CPU time for a million orders at once"] = "backlog.cpu"
+    return table(["", "Weir", "against Weir 0.6"],
+                 [[label, str(Figure(job, metric)), ratio_of(job, metric)] for label, metric in rows.items()], job)
+
+
 def large_state() -> str:
     figure = functools.partial(Figure, "large-state")
     heads = ["workload", "memory without a budget", "with it", "in a restore", "CPU per record: Weir",
@@ -324,6 +334,7 @@ def comparisons() -> dict[str, str]:
         "flink": cpu_and_memory("nexmark", "query", {
             label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
         "replay": replay(),
+        "kafka-traffic": kafka_traffic(),
         "large-state": large_state(),
         "second-thread": second_thread(),
         "kafka-streams": cpu_and_memory("kafka-streams", "pipeline", {

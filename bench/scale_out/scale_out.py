@@ -62,8 +62,7 @@ class Run:
         if self.feeder and self.feeder.process.poll():
             raise Failed("weir produce has ended; see its error above")
 
-    def start(self, rows: int, rate: float) -> None:
-        self.fleet.add(1)
+    def feed(self, rows: int, rate: float) -> None:
         self.feeder = Feeder(self.log, self.model, rows, rate)
         self.stack.callback(self.feeder.process.kill)
         self.settle()
@@ -145,7 +144,8 @@ def measure(command_for: Callable[[str], Command], folder: Path, options: argpar
         run = Run(stack, log, command_for(f"127.0.0.1:{link.port}" if link else broker.bootstrap), folder)
         if options.upgrade_from and folder.name == "weir":
             run.fleet.command, run.fleet.probe = weir_command(options.upgrade_from, broker.bootstrap), "/health"
-        run.start(options.rows, options.rate)
+        run.fleet.add(1)
+        run.feed(options.rows, options.rate)
         if link:
             link.seconds_per_byte = options.slow_restore / (options.rows * ROW_BYTES / INSTANCES)
         run.deploy()
