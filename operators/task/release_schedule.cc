@@ -12,9 +12,12 @@ void ReleaseSchedule::add(std::size_t step, Node& node, const NodeClock& clock) 
   }
 }
 
+// An operator that has yet to read its store is due at once, but is not advanced to a negative time.
 Timestamp ReleaseSchedule::next_release(const Entry& entry) const {
-  Timestamp due =
-      entry.follows() ? add_or_max(entry.node->next_release_time(), entry.lag_ms()) : INT64_MAX;
+  Timestamp due = INT64_MAX;
+  if (entry.follows()) {
+    due = add_or_max(std::max<Timestamp>(entry.node->next_release_time(), 0), entry.lag_ms());
+  }
   due = closing_.contains(due) ? add_or_max(closing_.until, 1) : due;
   return entry.clock->plan().role == ReleaseRole::kFollowsTask && due > own_time_ ? INT64_MAX : due;
 }

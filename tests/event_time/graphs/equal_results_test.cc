@@ -57,5 +57,11 @@ TEST(Graphs, GiveTheSerialResultsBehindWithheldResults) {
   checker.expect_to_pass(sliding, draw_run(670, Mode::kService));
 }
 
+// Each of its tasks has an empty table that expires, and lags by more than a day.
+TEST(Graphs, StartBehindALongLag) {
+  Checker(compare_with_reference)
+      .expect_to_pass(generate_graph(445, 96), draw_run(445, Mode::kReplay));
+}
+
 }  // namespace
 }  // namespace weir::test::graphs::equal_results_test
