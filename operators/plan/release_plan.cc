@@ -10,6 +10,7 @@
 #include <weir/operators/lanes.h>
 
 #include <algorithm>
+#include <set>
 
 // In one thread, every operator has the time of all input. An operator gets that time wherever a
 // result would show the difference. The exception is one that would then drop the records of a
@@ -54,6 +55,11 @@ class ReleasePlanner {
       order_.nodes[id].releases_in_order = releases_in_order(id);
       if (order_.nodes[id].role == ReleaseRole::kFollowsStamps) {
         order_.inexact.erase(id);
+      }
+      if (plan_.nodes[id].op == Operator::kExpiry && misses_input(id)) {
+        order_.inexact[id].reason =
+            "its rows expire without the time of an input that is connected to it only through "
+            "a foreign-key join or a plain count; run the two parts as separate applications";
       }
     }
   }
@@ -165,6 +171,29 @@ class ReleasePlanner {
     for (NodeId other = 0; other < plan_.nodes.size(); ++other) {
       if (is_stream_input(plan_.nodes[other]) && !contains(before, other) &&
           part_of(other).component == part_of(id).component) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  // Whether an input shares its time with a task that feeds those of the node through a topic
+  // without stamps, and sends no records there itself.
+  bool misses_input(NodeId id) const {
+    std::set<NodeId> feeding;
+    std::set<std::size_t> components;
+    for (NodeId peer = 0; peer < plan_.nodes.size(); ++peer) {
+      if (part_of(peer).component != part_of(id).component) {
+        continue;
+      }
+      for (const NodeId before : upstream(plan_, peer, kAcrossTasks)) {
+        feeding.insert(before);
+        components.insert(part_of(before).component);
+      }
+    }
+    for (NodeId other = 0; other < plan_.nodes.size(); ++other) {
+      if (is_stream_input(plan_.nodes[other]) && !feeding.contains(other) &&
+          components.contains(part_of(other).component)) {
         return true;
       }
     }

@@ -57,6 +57,12 @@ TEST(Graphs, GiveTheSerialResultsBehindWithheldResults) {
   checker.expect_to_pass(sliding, draw_run(670, Mode::kService));
 }
 
+// The input that would expire a row is joined with the other side of a foreign-key join.
+TEST(Graphs, WarnOfAnInputThatExpiryCannotFollow) {
+  Checker(compare_with_reference)
+      .expect_to_pass(generate_graph(698, 96), draw_run(698, Mode::kReplay));
+}
+
 // Each of its tasks has an empty table that expires, and lags by more than a day.
 TEST(Graphs, StartBehindALongLag) {
   Checker(compare_with_reference)
