@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-// The topic through which redriven records reach one group (docs/adr/0057-redrive-topics.md). Its
+// The topic through which redriven records reach one group (ADR 0019). Its
 // partition n is read by the owner of partition n of the input. The first redrive creates it.
 
 namespace weir::internal {

@@ -9,7 +9,7 @@
 
 namespace weir::internal {
 
-// The entries of weir.upgrade.accept (docs/reference/upgrading.md).
+// The entries of weir.upgrade.accept (docs/tasks/change.md).
 struct AcceptedChanges {
   std::set<std::string> discarded;
   std::set<std::string> kept;

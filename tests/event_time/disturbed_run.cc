@@ -323,7 +323,7 @@ Status DisturbedRun::maybe_upgrade() {
   return disturbances_.changes_program ? change_program() : Status();
 }
 
-// The changes that docs/reference/upgrading.md allows, with the conditions that it names.
+// The changes that docs/tasks/change.md allows, with the conditions that it names.
 Status DisturbedRun::change_program() {
   const bool has_lanes = has_op(scenario_, Op::kLanes);
   const bool is_wanted = optional_rng_.chance(1, 2);

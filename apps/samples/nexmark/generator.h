@@ -17,7 +17,7 @@ namespace weir::nexmark {
 
 using Event = std::variant<Person, Auction, Bid>;
 
-// Makes events with Nexmark's proportions and skew (docs/reference/nexmark.md). Equal options give equal
+// Makes events with Nexmark's proportions and skew (README.md). Equal options give equal
 // events. Threading: confined to its owner.
 class Generator {
  public:

@@ -9,7 +9,7 @@ namespace weir::log {
 
 // Decides which full batches of a writer may wait for their sync. Those of a sustained stream do, so
 // that they form runs that are large enough to be written once
-// (docs/adr/0044-large-runs-are-synced-in-their-segments.md).
+// (docs/adr/0007-write-ahead-log-with-direct-writes.md).
 //
 // Threading: confined to its owner.
 class SyncDeferral {

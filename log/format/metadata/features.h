@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-// Feature levels (KIP-584). docs/reference/upgrading.md describes when they change.
+// Feature levels (KIP-584). docs/tasks/upgrade.md describes when they change.
 
 namespace weir::log {
 

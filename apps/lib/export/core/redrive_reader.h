@@ -9,7 +9,7 @@
 
 namespace weir::exporting {
 
-// Delivers and commits the records of an export's redrive topic (docs/adr/0057-redrive-topics.md).
+// Delivers and commits the records of an export's redrive topic (ADR 0019).
 // It borrows its arguments.
 //
 // Bounds: it holds 16 MiB of records, and commits those before it reads more.

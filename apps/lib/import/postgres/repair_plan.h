@@ -10,7 +10,7 @@ namespace weir::importing {
 using KeepsRows = std::function<bool(std::uint32_t)>;
 
 // Compares a table with its digest and with what the stream had, and plans the least reading after
-// which its topic equals it (ADR 0066). Returns whether any begins or restarts.
+// which its topic equals it (ADR 0055). Returns whether any begins or restarts.
 //
 // Requires: the table has a key, and the digest is not empty.
 bool plan_repair(const PublishedTable& table, TablePosition& position, const KeepsRows& keeps_rows);

@@ -141,7 +141,7 @@ enum class DowngradeMode {
 /// Lets version 0.2 or 0.3 run an application that has ordered records or may pause releases.
 ///
 /// It lowers the format of the plan in the log and in this state directory
-/// (`docs/reference/upgrading.md`). It can be repeated, also for other state directories. Returns
+/// (`docs/tasks/upgrade.md`). It can be repeated, also for other state directories. Returns
 /// false if there was nothing to lower.
 ///
 /// Requires: No instance that orders records is running.

@@ -27,7 +27,7 @@
 /// Lanes, which process the records of each key in order and different keys concurrently.
 ///
 /// The concurrency does not depend on the number of partitions. See "Lanes" in
-/// `docs/reference/lanes.md`.
+/// `docs/reference/sessions.md`.
 ///
 /// @code
 /// inline constexpr weir::Lanes<std::string, Reply, Talk> kBot{"bot"};

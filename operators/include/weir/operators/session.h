@@ -306,7 +306,7 @@ struct SessionProcessorOptions {
   bool has_transactional_outputs = false;
   /// How to handle a session whose state is in a different partition of TOPIC than its record.
   /// "keep:TOPIC" gives it separate state there, and "discard:TOPIC" dead-letters the record. See
-  /// `docs/reference/upgrading.md`. "keep:NAME" reads the value NAME although its type changed.
+  /// `docs/tasks/change.md`. "keep:NAME" reads the value NAME although its type changed.
   std::string accepted_changes = {};
 
   /// The time after which a partition's state is checkpointed.

@@ -184,7 +184,7 @@ class StreamBuilder {
   /// `function` takes an `Old` and returns a `V` or a `Result<V>`. It may be called more than once
   /// for a value. `App::start()` converts the store if its recorded type is `Old`, and changes
   /// nothing if any value fails. Declare one upgrade for each earlier type
-  /// (`docs/reference/upgrading.md`).
+  /// (`docs/tasks/change.md`).
   template <class Old, class K, class V, std::invocable<const Old&> F>
   void upgrade(KvStore<K, V> store, F function) {
     plan_->add_upgrade(internal::declare_upgrade<Old, V>(store.name, std::move(function)));

@@ -291,7 +291,7 @@ concept PlainAggregate = internal::is_plain_aggregate<T>();
 /// Serializes a plain struct as the byte 0x01 followed by its members in order
 /// (`docs/internals/formats/serde.md`).
 ///
-/// Adding, removing or reordering members changes the format. See `docs/reference/upgrading.md` for
+/// Adding, removing or reordering members changes the format. See `docs/tasks/change.md` for
 /// how to convert stored state.
 template <PlainAggregate T>
 struct Serde<T> {

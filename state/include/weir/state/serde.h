@@ -54,7 +54,7 @@ struct DefaultSerde;
 ///
 /// An application records the types of its state and compares them when it starts. Declare
 /// `static constexpr int kSerdeVersion = 2;` in the type or its serde when the meaning of the bytes
-/// changes but `kName` and the member types do not (`docs/reference/upgrading.md`).
+/// changes but `kName` and the member types do not (`docs/tasks/change.md`).
 ///
 /// Threading: Several threads may call the functions of a serde at once.
 template <class T>
