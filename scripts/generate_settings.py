@@ -45,7 +45,7 @@ SECTIONS = {
     "topic": ("Topic", "For `weir topic create` and `weir topic alter`; see [Topic settings](topic_settings.md)."),
     "producer": ("Producer", "For Weir's own [producer](clients.md)."),
     "consumer": ("Consumer", "For Weir's own [consumer](clients.md)."),
-    "app": ("Application", "For `AppOptions::parse`; see [Running an application](applications.md)."),
+    "app": ("Application", "For `AppOptions::parse`; see [Running an application](embedding.md#running-an-app-directly)."),
     "session": ("Session", "For [session handlers](sessions.md)."),
     "registry": ("Registry client", "For the client of a remote [schema registry](schema_registry.md)."),
 }
