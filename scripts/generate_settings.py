@@ -18,6 +18,57 @@ INTRODUCTION = """\
 `weir config list [KIND]` prints these tables. Settings have Kafka's names where Kafka has them, and an unknown name is
 an error. Sizes and times are plain numbers, in the unit that the name states.
 
+## Common settings
+
+Most deployments change only these. The sections below have their defaults and ranges.
+
+| Setting | Kind | Use it to |
+| --- | --- | --- |
+"""
+
+# The settings that most deployments change: name, section and purpose.
+COMMON = [
+    ("application.id", "Application",
+     "Name the group, the internal topics and the state. A new id reprocesses the input."),
+    ("state.dir", "Application", "Give each instance a directory of its own."),
+    ("num.stream.threads", "Application", "Use [more cores](../guide/production.md#partitions)."),
+    ("processing.guarantee", "Application",
+     "Make the output of lanes [exactly once](guarantees.md), as a pipeline's other output is by default. Session "
+     "processors have [their own option](sessions.md#exactly-once)."),
+    ("commit.interval.ms", "Application", "Trade latency for fewer updates."),
+    ("auto.offset.reset", "Application", "Skip the records that exist at the first start."),
+    ("session.timeout.ms", "Application", "Fail over sooner."),
+    ("num.standby.replicas", "Application", "Fail over without a long restore."),
+    ("deserialization.exception.handler", "Application",
+     "[Skip malformed records](operators.md#errors) instead of stopping."),
+    ("errors.dead.letter.queue.topic.name", "Application", "Keep the records that fail."),
+    ("weir.memory.max.bytes", "Application",
+     "Limit the [memory](../guide/production.md#disk-and-memory) of stores and buffers. `weir serve` takes it too."),
+    ("weir.idle.advance.ms", "Application", "Close windows on [idle input](time.md#idle-input)."),
+    ("weir.timestamp.after.max.ms", "Application",
+     "Drop records with [wrong clocks](time.md#timestamps-in-the-future)."),
+    ("weir.upgrade.accept", "Application", "[Rename or discard state](../tasks/change.md)."),
+    ("session.workers.max", "Session",
+     "Let [handlers block](../guide/concurrency.md#how-many-workers) without delaying other keys."),
+    ("session.retry.max.elapsed.ms", "Session",
+     "Change how long a record is retried; `session.retry.max.attempts` also limits that."),
+    ("session.on.exhausted", "Session", "Choose [what follows the last retry](sessions.md#outcomes)."),
+    ("retention.ms", "Topic", "Keep records for longer than your longest outage, or for a replay."),
+    ("cleanup.policy", "Topic", "Keep the latest record of each key."),
+    ("min.insync.replicas", "Topic", "Choose how many [copies](cluster.md#guarantees) an acknowledgement needs."),
+    ("weir.durability", "Topic", "Trade [safety in a power failure](limits.md#durability) for speed."),
+    ("compression.type", "Producer", "Save disk space and bandwidth."),
+    ("group.id", "Consumer", "Commit offsets and share partitions."),
+    ("isolation.level", "Consumer", "Read a pipeline's output without aborted records."),
+    ("listeners", "Server", "Accept clients with [TLS or SASL](../tasks/secure.md)."),
+    ("advertised.listeners", "Server", "Be reachable by name, behind NAT or in a container."),
+    ("ssl.keystore.location", "Server", "Name the certificate and its key."),
+    ("weir.sasl.users.file", "Server", "Name the file of users."),
+    ("authorizer.class.name", "Server", "Enforce ACLs."),
+    ("super.users", "Server", "Exempt administrators and nodes from ACLs."),
+]
+
+SOURCES = """
 ## Sources of server settings
 
 `weir serve` takes the [server](#server), [log](#log), [HTTP](#http) and [console](#console) settings from three
@@ -45,7 +96,7 @@ SECTIONS = {
     "topic": ("Topic", "For `weir topic create` and `weir topic alter`; see [Topic settings](topic_settings.md)."),
     "producer": ("Producer", "For Weir's own [producer](clients.md)."),
     "consumer": ("Consumer", "For Weir's own [consumer](clients.md)."),
-    "app": ("Application", "For `AppOptions::parse`; see [Running an application](embedding.md#running-an-app-directly)."),
+    "app": ("Application", "For `AppOptions::parse`; see [Embedding](embedding.md#running-an-app-directly)."),
     "session": ("Session", "For [session handlers](sessions.md)."),
     "registry": ("Registry client", "For the client of a remote [schema registry](schema_registry.md)."),
 }
@@ -68,7 +119,8 @@ def page(weir: str) -> str:
     settings = sorted((json.loads(line) for line in listed.splitlines()), key=lambda setting: setting["name"])
     if unknown := {setting["kind"] for setting in settings} - SECTIONS.keys():
         sys.exit(f"add a section to scripts/generate_settings.py for: {', '.join(sorted(unknown))}")
-    text = INTRODUCTION
+    common = "".join(f"| `{name}` | [{title}](#{title.lower()}) | {use} |\n" for name, title, use in COMMON)
+    text = INTRODUCTION + common + SOURCES
     for kind, (title, introduction) in SECTIONS.items():
         text += f"\n## {title}\n\n{introduction}\n\n| Setting | Default | Values | Meaning |\n"
         text += "| --- | --- | --- | --- |\n"
