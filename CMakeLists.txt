@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(weir VERSION 0.7.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -26,9 +26,10 @@ option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" 
 option(WEIR_DEMO_ONLY "Build only the program of scripts/demo, and require only its packages (preset demo)" OFF)
 option(WEIR_WERROR "Treat warnings as errors" OFF)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)  # the public headers need only C++20 (docs/adr/0005)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)  # the others: programs, examples, debug
