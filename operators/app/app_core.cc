@@ -12,6 +12,7 @@
 
 #include <weir/operators/internal/failed_rows.h>
 #include <weir/operators/internal/optimize.h>
+#include <weir/operators/internal/run_observer.h>
 #include <weir/runtime/assert.h>
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
@@ -240,9 +241,14 @@ Result<GroupView> AppCore::describe_tasks(const std::string& group) {
   return view;
 }
 
-void AppCore::fail(Error error) {
+void AppCore::fail(Error error, std::optional<RecordPlace> record) {
+  if (record.has_value() && plan().observer != nullptr) {
+    plan().observer->blamed(*record, error);
+  }
   const std::string text = plain_error_text(error);
-  if (update([&](Supervisor& supervisor) { return supervisor.fail(std::move(error)); })) {
+  if (update([&](Supervisor& supervisor) {
+        return supervisor.fail(std::move(error), std::move(record));
+      })) {
     WEIR_ERROR("application stopped with an error application={} error=\"{}\"",
                options_.application_id, text);
   }
@@ -256,6 +262,11 @@ AppState AppCore::state() const {
 Status AppCore::error() const {
   const MutexLock lock(mutex_);
   return supervisor_.error();
+}
+
+std::optional<RecordPlace> AppCore::failed_record() const {
+  const MutexLock lock(mutex_);
+  return supervisor_.failed_record();
 }
 
 void AppCore::set_state(AppState state) {

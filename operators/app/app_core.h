@@ -163,9 +163,11 @@ class AppCore {
   bool needs_peer_commits() const;
 
   // The first error wins; the application is in kError from now on.
-  void fail(Error error);
+  void fail(Error error, std::optional<RecordPlace> record = {});
   AppState state() const;
   Status error() const;
+  // As in Supervisor.
+  std::optional<RecordPlace> failed_record() const;
   void set_state(AppState state);
   void request_stop(bool abort, MonotonicTime deadline);
   // Whether other instances could restore the state of this one's tasks before it stops.

@@ -28,6 +28,7 @@ Result<std::vector<state::KeyValueStore*>> GlobalRunner::load() {
   for (const PlanGlobalTable& table : core_.plan().global_tables) {
     auto replica = std::make_unique<GlobalReplica>(table, core_.options(), core_.backend(),
                                                    core_.environment());
+    replica->report_to(core_.plan());
     SerdeRetry& retry =
         retries_.emplace_back(&core_.serde_outages(), "global store " + table.store.name);
     if (Status loaded = load(*replica, retry); !loaded.ok()) {

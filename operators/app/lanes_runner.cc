@@ -5,6 +5,8 @@
 #include "operators/commit/guarantee.h"
 #include "operators/commit/state_directory.h"
 #include "operators/query/store_registry.h"
+#include "operators/session/lane_trace.h"
+#include "operators/task/task_trace.h"
 #include "operators/upgrade/accepted_changes.h"
 
 #include <weir/operators/session_status.h>
@@ -39,6 +41,15 @@ bool accepts_split(const AppOptions& app, const PlanNode& lanes,
   const Result<AcceptedChanges> accepted = AcceptedChanges::parse(app.accepted_changes);
   return accepted.ok() &&
          (accepted->kept.contains(lanes.name) || accepted->kept.contains(options.topics.front()));
+}
+
+std::shared_ptr<const LaneTrace> trace_of_lanes(const Plan& plan, const PlanNode& lanes) {
+  if (plan.traces == nullptr) {
+    return nullptr;
+  }
+  return std::make_shared<LaneTrace>(
+      plan.traces->tracer(),
+      TracedRows{lanes.name, lanes.lanes->session_layout, lanes.lanes->state_layout});
 }
 
 }  // namespace
@@ -154,8 +165,9 @@ Status LanesRunner::open() {
                          .while_draining = [this] { return order_->step(); },
                          .logs_dead_letters = core_.environment().logs_dead_letters,
                          .is_replay = lanes.lanes->is_replay,
-                         .calls = calls_.of_group(group)};
-  SessionHandlers handlers = lanes_handlers(lanes, dropped_);
+                         .calls = calls_.of_group(group),
+                         .trace = trace_of_lanes(core_.plan(), lanes)};
+  SessionHandlers handlers = lanes_handlers(lanes, dropped_, core_.plan().observer.get());
   if (handlers.blocking) {
     handlers.blocking = [this, handle = std::move(handlers.blocking)](const SessionRecord& record,
                                                                       SessionContext& session) {

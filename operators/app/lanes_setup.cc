@@ -3,6 +3,7 @@
 #include "operators/commit/guarantee.h"
 #include "operators/query/store_registry.h"
 
+#include <weir/operators/internal/run_observer.h>
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
 
@@ -18,7 +19,7 @@ namespace {
 
 // Only what may end the program changes: dead letters keep the code of their cause.
 Outcome as_of_the_handler(Outcome outcome, OnExhausted on_exhausted,
-                          const SessionRecord* record = nullptr) {
+                          const SessionRecord* record = nullptr, RunObserver* observer = nullptr) {
   const bool may_stop =
       outcome.kind == Outcome::Kind::kStop ||
       (outcome.kind == Outcome::Kind::kRetry && on_exhausted == OnExhausted::kStop);
@@ -35,6 +36,9 @@ Outcome as_of_the_handler(Outcome outcome, OnExhausted on_exhausted,
         Error(Errc::kHandlerThrew,
               fmt::format("{} (the record at {} offset {})", outcome.cause.error().message(),
                           record->partition.to_string(), record->record.offset.value()));
+    if (observer != nullptr) {
+      observer->blamed({record->partition, record->record.offset}, outcome.cause.error());
+    }
   }
   return outcome;
 }
@@ -84,14 +88,16 @@ SessionRecord as_replayed(SessionRecord record) {
 }
 
 SessionTask run_lane_coroutine(const LanesStage& stage, const SessionRecord& record,
-                               AsyncSessionContext& session, std::atomic<std::uint64_t>& dropped) {
+                               AsyncSessionContext& session, std::atomic<std::uint64_t>& dropped,
+                               RunObserver* observer) {
   if (drop_if_null(stage, record, dropped)) {
     session.add_calls(-1);
     co_return Outcome::ok();
   }
   const SessionRecord given = stage.is_replay ? as_replayed(record) : record;
   Outcome outcome = co_await stage.async_handler(given, session);
-  co_return as_of_the_handler(std::move(outcome), stage.options.lanes.retry.on_exhausted, &record);
+  co_return as_of_the_handler(std::move(outcome), stage.options.lanes.retry.on_exhausted, &record,
+                              observer);
 }
 
 }  // namespace
@@ -153,22 +159,23 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   return options;
 }
 
-SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped) {
+SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped,
+                               RunObserver* observer) {
   if (lanes.lanes->async_handler) {
-    return {.coroutine = [stage = lanes.lanes, &dropped](const SessionRecord& record,
-                                                         AsyncSessionContext& session) {
-      return run_lane_coroutine(*stage, record, session, dropped);
+    return {.coroutine = [stage = lanes.lanes, &dropped, observer](const SessionRecord& record,
+                                                                   AsyncSessionContext& session) {
+      return run_lane_coroutine(*stage, record, session, dropped, observer);
     }};
   }
-  return {.blocking = [stage = lanes.lanes, &dropped](const SessionRecord& record,
-                                                      SessionContext& session) {
+  return {.blocking = [stage = lanes.lanes, &dropped, observer](const SessionRecord& record,
+                                                                SessionContext& session) {
     if (drop_if_null(*stage, record, dropped)) {
       session.add_calls(-1);
       return Outcome::ok();
     }
     return as_of_the_handler(stage->is_replay ? stage->handler(as_replayed(record), session)
                                               : stage->handler(record, session),
-                             stage->options.lanes.retry.on_exhausted, &record);
+                             stage->options.lanes.retry.on_exhausted, &record, observer);
   }};
 }
 

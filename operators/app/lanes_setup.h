@@ -18,8 +18,9 @@ namespace weir::internal {
 // sub_topology.lanes.
 SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_topology,
                                       const AppOptions& app);
-// `dropped` counts nulls where the type has none, and outlives the handler.
-SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped);
+// `dropped` counts nulls where the type has none, and outlives the handler. So does `observer`.
+SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped,
+                               RunObserver* observer = nullptr);
 // Makes the state of all lanes available to queries under their names.
 void declare_lanes_state(const Plan& plan, StoreRegistry& registry);
 

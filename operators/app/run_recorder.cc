@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <sstream>
 #include <utility>
 
 namespace weir::internal {
@@ -19,27 +18,6 @@ constexpr Duration kRunRetryDelay = std::chrono::seconds(30);
 // A failure without a record is over when an instance has run for this long.
 constexpr Duration kRecoveredAfter = std::chrono::seconds(10);
 constexpr std::size_t kFailureMessageBytesMax = 4096;
-
-// Task::stop_at() begins the error of a record with "task ID at TOPIC-PARTITION offset N".
-RunFailure failure_of(const Error& error, Timestamp now) {
-  RunFailure failure{.at = now, .message = error.message().substr(0, kFailureMessageBytesMax)};
-  std::istringstream words(failure.message);
-  std::string task;
-  std::string id;
-  std::string at;
-  std::string input;
-  std::string unit;
-  std::int64_t offset = 0;
-  words >> task >> id >> at >> input >> unit >> offset;
-  const std::size_t dash = input.rfind('-');
-  std::int32_t partition = 0;
-  if (words && task == "task" && at == "at" && unit == "offset" && dash != std::string::npos &&
-      std::istringstream(input.substr(dash + 1)) >> partition) {
-    failure.partition = {input.substr(0, dash), PartitionId(partition)};
-    failure.offset = Offset(offset);
-  }
-  return failure;
-}
 
 // A file that is older than the lock was left by a killed run.
 std::string own_status_address(FileSystem& files, const AppOptions& options) {
@@ -126,8 +104,8 @@ bool RunRecorder::await_update(Duration wait) {
 void RunRecorder::finish(Duration wait) {
   // After an outage, the attempt would only delay the exit.
   const Status error = core_.error();
-  const bool is_outage = !error.ok() && is_retriable(error.error().code()) &&
-                         !failure_of(error.error(), 0).has_record();
+  const bool is_outage =
+      !error.ok() && is_retriable(error.error().code()) && !core_.failed_record().has_value();
   if (std::exchange(is_finished_, true) || !is_enabled() || is_outage) {
     return;
   }
@@ -151,7 +129,9 @@ Status RunRecorder::update(Stage stage) {
     wanted.instances[core_.process_id()] = *own_;
   }
   if (const Status error = core_.error(); !error.ok()) {
-    RunFailure failure = failure_of(error.error(), now);
+    const RecordPlace record = core_.failed_record().value_or(RecordPlace());
+    RunFailure failure{now, record.partition, record.offset,
+                       error.error().message().substr(0, kFailureMessageBytesMax)};
     // A restart that fails in the same way writes nothing.
     if (!recorded.failure.has_value() || recorded.failure->message != failure.message) {
       wanted.failure = std::move(failure);

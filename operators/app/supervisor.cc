@@ -140,11 +140,12 @@ bool Supervisor::topic_gone(const std::string& topic) {
   return is_news;
 }
 
-bool Supervisor::fail(Error error) {
+bool Supervisor::fail(Error error, std::optional<RecordPlace> record) {
   if (!error_.ok() || state_ == AppState::kNotRunning) {
     return false;
   }
   error_ = std::move(error);
+  failed_record_ = std::move(record);
   state_ = AppState::kError;
   return true;
 }

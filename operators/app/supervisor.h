@@ -4,6 +4,7 @@
 #include "operators/instances/task_spec.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/app_snapshot.h>
 #include <weir/runtime/clock.h>
 
 #include <cstddef>
@@ -63,7 +64,7 @@ class Supervisor {
   bool request_rebalance();
   bool topic_gone(const std::string& topic);
   // The first error wins; the state is kError from then on.
-  bool fail(Error error);
+  bool fail(Error error, std::optional<RecordPlace> record = {});
   void set_state(AppState state);
 
   void request_stop(bool abort, MonotonicTime deadline, MonotonicTime now);
@@ -77,6 +78,8 @@ class Supervisor {
 
   AppState state() const { return state_; }
   const Status& error() const { return error_; }
+  // The record of a task that has caused it.
+  const std::optional<RecordPlace>& failed_record() const { return failed_record_; }
   // Of the threads' closing commits.
   const Status& stop_outcome() const { return stop_outcome_; }
   std::uint64_t generation() const { return wanted_; }
@@ -115,6 +118,7 @@ class Supervisor {
   bool is_stepped_ = false;
   AppState state_ = AppState::kCreated;
   Status error_;
+  std::optional<RecordPlace> failed_record_;
   Stop stop_;
   Status stop_outcome_;
   std::uint64_t wanted_ = 1;  // the generation, like the next one

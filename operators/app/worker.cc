@@ -555,10 +555,15 @@ void Worker::handle(Error error) {
   const std::int64_t timeout_ms = core_.options().task_timeout_ms;
   const bool is_final = is_record || inputs_.is_start_refused() || is_fatal(error.code());
   if (is_final || failures_.add(now, std::chrono::milliseconds(timeout_ms))) {
+    std::optional<RecordPlace> record;
+    for (const Task* task : tasks_.tasks()) {
+      record = record.has_value() || !is_final ? record : task->failed_record();
+    }
     close_tasks();
     core_.fail(is_final ? std::move(error)
                         : std::move(error).with_context(
-                              fmt::format("retried for task.timeout.ms={}", timeout_ms)));
+                              fmt::format("retried for task.timeout.ms={}", timeout_ms)),
+               std::move(record));
     return;
   }
   WEIR_WARN("tasks resume from their last commit thread={} error=\"{}\"", index_,

@@ -45,6 +45,9 @@ Status GlobalReplica::open_store(state::CheckpointDatabase* database) {
                                                      &environment_.executor, environment_.clock));
   writer_ = std::make_unique<GlobalStoreWriter>(
       table_, *store_, error_policies_of(options_).deserialization, &serdes_);
+  if (plan_ != nullptr) {
+    writer_->report_to(*plan_);
+  }
   if (!writer_->keys_have_schema_ids()) {
     return {};
   }

@@ -25,6 +25,8 @@ class GlobalReplica {
                 Environment environment)
       : table_(table), options_(options), log_(log), environment_(std::move(environment)) {}
 
+  // Before load(); see GlobalStoreWriter.
+  void report_to(const Plan& plan) { plan_ = &plan; }
   // Opens the store and blocks until it has reached the current end of the topic. `database` is
   // null in store mode `memory`. Errors: kUnknownTopic, kTimedOut, those of poll().
   Status load(state::CheckpointDatabase* database);
@@ -50,6 +52,7 @@ class GlobalReplica {
   Status read(Duration timeout);
 
   const PlanGlobalTable& table_;
+  const Plan* plan_ = nullptr;
   const AppOptions& options_;
   const SerdeEnvironment serdes_{options_.schema_registry, options_.serde_settings};
   Backend& log_;

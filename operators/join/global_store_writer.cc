@@ -1,9 +1,12 @@
 #include "operators/join/global_store_writer.h"
 
+#include "operators/task/task_trace.h"
+
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
+#include <array>
 #include <utility>
 
 namespace weir::internal {
@@ -14,6 +17,19 @@ GlobalStoreWriter::GlobalStoreWriter(const PlanGlobalTable& table, state::KeyVal
   ErrorPolicies policies;
   policies.deserialization = on_invalid;
   context_.set_error_policies(policies, nullptr);
+}
+
+GlobalStoreWriter::~GlobalStoreWriter() {
+  if (trace_of(context_) != nullptr) {
+    context_.place().plan->traces->remove(context_);
+  }
+}
+
+void GlobalStoreWriter::report_to(const Plan& plan) {
+  context_.set_place({.plan = &plan});
+  if (plan.traces != nullptr) {
+    plan.traces->add(context_, std::array{&store_}).set_key_layout(table_.store.layout.key);
+  }
 }
 
 // Checks the bytes, and replaces those of a context serde by bytes without a schema id.
@@ -73,10 +89,13 @@ Status GlobalStoreWriter::put(const RecordView& row) {
 Status GlobalStoreWriter::apply(PartitionId partition, std::span<const RecordView> records) {
   is_paused_ = false;
   Flow flow;
-  flow.record.topic = table_.topic;
+  flow.record.topic = topic_in_program(context_.place().plan, table_.topic);
   flow.record.partition = partition;
   for (const RecordView& record : records) {
     begin_record(record, flow);
+    RecordContext untimed = flow.record;
+    untimed.stream_time = kNoTimestamp;
+    const CauseScope cause(context_, untimed);
     if (RecordView row = record; to_stored(row, flow)) {
       WEIR_TRY(put(row));
     } else if (Status outage = context_.take_outage(); !outage.ok()) {
@@ -103,6 +122,10 @@ Status GlobalStoreWriter::apply(PartitionId partition, std::span<const RecordVie
 
 // The stores have no changelog, so their positions only count updates.
 Status GlobalStoreWriter::publish() {
+  observe_changes(context_);
+  if (TaskTrace* const trace = trace_of(context_)) {
+    trace->committed();
+  }
   for (state::KeyValueStore* store : {deletions_, &store_}) {
     if (store != nullptr) {
       state::StorePosition position = store->position().value_or(state::StorePosition());

@@ -15,6 +15,12 @@ class GlobalStoreWriter {
   // Borrows all. `on_invalid` applies to records that cannot be deserialized.
   GlobalStoreWriter(const PlanGlobalTable& table, state::KeyValueStore& store,
                     ErrorResponse on_invalid, const SerdeEnvironment* serdes);
+  ~GlobalStoreWriter();
+  GlobalStoreWriter(const GlobalStoreWriter&) = delete;
+  GlobalStoreWriter& operator=(const GlobalStoreWriter&) = delete;
+
+  // Reports to the observer and the traces of `plan`, which is borrowed.
+  void report_to(const Plan& plan);
 
   // In several partitions, equal keys with different schema ids have no order but their timestamps.
   bool keys_have_schema_ids() const { return key_->has_context(); }

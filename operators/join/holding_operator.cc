@@ -1,6 +1,8 @@
 #include "operators/join/holding_operator.h"
 
 #include "operators/plan/time_plan.h"
+#include "operators/task/store_lateness.h"
+#include "operators/task/task_trace.h"
 
 #include <algorithm>
 
@@ -56,9 +58,11 @@ bool HoldingOperator::is_late(const Flow& flow) {
 }
 
 void HoldingOperator::report_late(LateKind kind, const Flow& flow, std::int64_t limit_ms) {
-  site_.task.late_records().add({kind, store_name_,
-                                 add_or_max(released_ - flow.record.timestamp, holding_.grace_ms),
-                                 limit_ms});
+  const std::int64_t lateness_ms = add_or_max(released_ - flow.record.timestamp, holding_.grace_ms);
+  site_.task.late_records().add({kind, store_name_, lateness_ms, limit_ms});
+  if (kind == LateKind::kOrder) {
+    note_needed_grace(site_.task, store_name_, lateness_ms);
+  }
 }
 
 Status HoldingOperator::hold(const ErasedRecord& record, const Flow& flow) {
@@ -78,6 +82,7 @@ Status HoldingOperator::pass(const Flow& flow) {
 
 Status HoldingOperator::release(const Flow& cause) {
   return buffer_.release(released_, cause, release_, [&](Flow& flow) {
+    const CauseScope held(site_.task, flow.record);
     run(flow, [&] { return decode_held(flow); });
     return site_.task.status();
   });

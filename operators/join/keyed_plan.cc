@@ -107,6 +107,7 @@ void add_keyed_stores(PlanBuilder& plan, NodeId node, const KeyedDeclaration& ke
   }
   for (const KeyedDeclaration::Table& table : keyed.broadcasts) {
     add_with_own_keys(std::string(table.store.name), table.store);
+    plan.plan().stores.back().is_broadcast = true;
   }
   if (keyed.options.has_timers) {
     StoreDeclaration timers = keyed.timers;

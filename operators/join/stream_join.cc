@@ -3,6 +3,8 @@
 #include "operators/join/row_encoder.h"
 #include "operators/join/unmatched_records.h"
 #include "operators/task/release_pauses.h"
+#include "operators/task/store_lateness.h"
+#include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/processor_host.h>
 #include <weir/operators/task_time.h>
@@ -138,7 +140,13 @@ class WindowedJoin : public JoinOperator {
       site_.task.late_records().add(
           {LateKind::kJoin, spec_.window_stores[record.side], time_ - timestamp, spec_.grace_ms});
     }
-    return is_stored ? Status() : drop(DropReason::kLate, flow);
+    if (is_stored) {
+      return {};
+    }
+    const Timestamp kept_until = shift_time(timestamp, spec_.retention_ms() - spec_.grace_ms - 1);
+    note_needed_grace(site_.task, spec_.window_stores[record.side],
+                      time_ - std::min(last_partner, kept_until));
+    return drop(DropReason::kLate, flow);
   }
 
   JoinResults results_;
@@ -294,6 +302,7 @@ class TwoStreamJoin final : public WindowedJoin {
           const RecordView source{row.key, bytes, kNoOffset, row.timestamp, {}};
           Flow flow = cause;
           flow.source = &source;
+          const CauseScope closed(site_.task, TraceCause::Kind::kWindow, time_);
           emit({row.side, {key, row.key}, value}, nullptr, row.timestamp, flow);
           return {};
         });

@@ -3,6 +3,7 @@
 #include "operators/join/keyed_records.h"
 #include "operators/join/partner_values.h"
 #include "operators/task/release_pauses.h"
+#include "operators/task/task_trace.h"
 #include "operators/task/timer_queue.h"
 
 #include <weir/operators/timer_store.h>
@@ -200,6 +201,7 @@ class ValidityJoin final : public JoinOperator {
       WEIR_TRY_ASSIGN(const auto timer, expiry_->pop(expiry_->next_time()));
       if (timer.has_value()) {
         release_.begin_row(timer->key);
+        const CauseScope cause(site_.task, TraceCause::Kind::kExpiry, *time_);
         WEIR_TRY(expire_key(timer->key));
       }
     }

@@ -15,6 +15,8 @@
 
 namespace weir::internal {
 
+class RunObserver;
+class TaskTraces;
 struct ColumnSummary;
 struct PreAggregationOffer;
 struct WindowShape;
@@ -38,6 +40,7 @@ struct PlanStore {
   bool has_paired_keys = false;
   std::shared_ptr<const ColumnSummary> columns = {};  // null unless it has the rows of Columns
   std::int64_t row_lifetime_ms = 0;  // if its node's traits do not tell; see row_lifetime_ms()
+  bool is_broadcast = false;         // each task has all its rows
 };
 
 // Of a source.
@@ -176,6 +179,9 @@ struct Plan {
   std::map<std::string, std::string, std::less<>> renamed_topics;
   // By store, for the windows whose results would be the same with pre_aggregate().
   std::map<std::string, std::shared_ptr<const PreAggregationOffer>> pre_aggregations;
+  // Of a run that keeps nothing, and shared by the copies of its plan. Otherwise they are null.
+  std::shared_ptr<RunObserver> observer;
+  std::shared_ptr<TaskTraces> traces;
 
   // `stores` and those of the global tables.
   std::vector<PlanStore> all_stores() const;

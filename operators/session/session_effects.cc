@@ -4,6 +4,7 @@
 #include "operators/session/applied_mark.h"
 #include "operators/session/dead_letter_headers.h"
 #include "operators/session/lane_stamps.h"
+#include "operators/session/lane_trace.h"
 #include "operators/session/output_queue.h"
 #include "operators/session/session_calls.h"
 #include "operators/session/session_guards.h"
@@ -223,6 +224,10 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
        .timestamp = record.timestamp == kNoTimestamp ? this->record().timestamp : record.timestamp,
        .headers = Headers(record.headers),
        .session_hash = record.key.is_null() ? session_hash(attempt_.session.view_or_empty()) : 0});
+  if (shared_->host.trace != nullptr) {
+    set_cause_header(LaneTrace::cause_of(partition_->source, last_record()),
+                     outputs_.back().headers);
+  }
   // An internal topic keeps its partition count, which is the number of the tasks that read it.
   if (const SessionProcessorOptions& options = shared_->options;
       std::ranges::count(options.internal_topics, options.outputs[output]) > 0) {
@@ -237,6 +242,17 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
         outputs_.back().headers);
   }
   return {};
+}
+
+// A typed handler reads its state before it runs.
+void SessionEffects::Scope::trace_state(const LaneTrace& trace) const {
+  const std::string key = value_key(kTypedStateName);
+  const auto before = std::ranges::find(reads_, key, &StateWrite::key);
+  const auto after = std::ranges::find(writes_, key, &StateWrite::key);
+  if (before != reads_.end() && after != writes_.end() && !attempt_.session.is_null()) {
+    trace.changed(LaneTrace::cause_of(partition_->source, last_record()), attempt_.session.view(),
+                  before->ref().value, after->ref().value);
+  }
 }
 
 SerdeContext* SessionEffects::Scope::serde_context(std::optional<std::uint32_t> output,
@@ -420,6 +436,9 @@ Status SessionEffects::keep_effects(Scope& scope) {
   // In this order, a rejected attempt leaves neither outputs nor state.
   WEIR_TRY(check_writes(scope));
   WEIR_TRY(route_outputs(scope));
+  if (shared_.host.trace != nullptr) {
+    scope.trace_state(*shared_.host.trace);
+  }
   const bool has_pending = !scope.outputs_.empty() || !scope.writes_.empty() || needs_entry;
   if (has_pending && !add_pending(scope)) {
     return Error(Errc::kFenced,

@@ -83,9 +83,11 @@ class SessionEffects {
           attempt_(attempt) {}
     std::optional<Outcome> judge_quarantine();
     bool reaches_handler(const RecordView& record, SessionContext& context);
-    Offset last_offset() const {
-      return (taken_ == 0 ? attempt_.record : attempt_.waiting[taken_ - 1U])->offset;
+    const RecordView& last_record() const {
+      return *(taken_ == 0 ? attempt_.record : attempt_.waiting[taken_ - 1U]);
     }
+    Offset last_offset() const { return last_record().offset; }
+    void trace_state(const LaneTrace& trace) const;
     Status check_state_use();
     std::string value_key(ByteView name) const;
     Result<NullableBytes> read(std::string key);

@@ -11,6 +11,7 @@
 namespace weir::internal {
 
 class LaneStamps;
+class LaneTrace;
 class SessionCalls;
 class StoreRegistry;
 
@@ -35,7 +36,8 @@ struct SessionHost {
   std::function<Status()> while_draining = {};  // as in SessionEngine::Parts
   bool logs_dead_letters = true;
   bool is_replay = false;
-  SessionCalls* calls = nullptr;       // null: nobody can wait for a record
+  SessionCalls* calls = nullptr;                // null: nobody can wait for a record
+  std::shared_ptr<const LaneTrace> trace = {};  // null unless a key is traced
   const Lease* query_lease = nullptr;  // set by the processor; see StoreRegistry::publish()
 };
 

@@ -1,6 +1,8 @@
+#include "operators/plan/plan.h"
 #include "operators/task/store_lateness.h"
 
 #include <weir/operators/internal/late_records.h>
+#include <weir/operators/internal/run_observer.h>
 #include <weir/state/timed_store.h>
 
 #include <algorithm>
@@ -34,6 +36,12 @@ Lateness lateness_in(state::KeyValueStore& store, LateKind kind, Timestamp time)
     lateness_ms = time < 0 ? INT64_MAX : 0;  // a processor can pass any time
   }
   return {kind, store.options().name, lateness_ms, rows.schema().retention_ms};
+}
+
+void note_needed_grace(const TaskContext& task, std::string_view store, std::int64_t grace_ms) {
+  if (const Plan* const plan = task.place().plan; plan != nullptr && plan->observer != nullptr) {
+    plan->observer->needed_grace(store, grace_ms);
+  }
 }
 
 }  // namespace weir::internal

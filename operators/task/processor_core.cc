@@ -1,5 +1,6 @@
 #include "operators/task/processor_timers.h"
 #include "operators/task/store_bounds.h"
+#include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/processor_host.h>
 
@@ -41,6 +42,7 @@ ProcessorCore::ProcessorCore(const NodeSlot& slot, Wiring& wiring)
 ProcessorCore::~ProcessorCore() = default;
 
 void ProcessorCore::make_room() {
+  observe_changes(site_.task);
   bounds_.make_room();
 }
 
@@ -167,6 +169,7 @@ std::uint64_t ProcessorCore::schedule(PunctuationType type, Duration interval,
                           Flow flow;
                           flow.record.timestamp = time;
                           flow.record.stream_time = host_.stream_time();
+                          const CauseScope cause(site_.task, TraceCause::Kind::kTimer, time);
                           run(flow, [&] { function(time); });
                         });
 }

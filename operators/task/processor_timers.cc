@@ -2,6 +2,7 @@
 
 #include "operators/plan/plan.h"
 #include "operators/task/release_pauses.h"
+#include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/processor_stores.h>
 #include <weir/operators/internal/timer_time.h>
@@ -182,6 +183,7 @@ void ProcessorTimers::fire(Store& store, TimerQueue::Timer timer, Timestamp stre
   Flow flow;
   flow.record.timestamp = firing_.time;
   flow.record.stream_time = stream_time;
+  const CauseScope cause(core_.site().task, TraceCause::Kind::kTimer, firing_.time);
   core_.run(flow, [&] { store.function(firing_.key, firing_.time); });
   firing_store_ = nullptr;
 }

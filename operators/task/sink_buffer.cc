@@ -2,6 +2,7 @@
 #include "operators/task/input_fractions.h"
 #include "operators/task/refused_timestamp.h"
 #include "operators/task/stamper.h"
+#include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/sink_buffer.h>
 #include <weir/runtime/assert.h>
@@ -72,6 +73,10 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
          .writer = mark.writer},
         timestamp, headers, flow);
     return;
+  }
+  if (TaskTrace* const trace = trace_of(task_);
+      trace != nullptr && !task_.writes_dead_letters_to(*this)) {
+    headers = trace->with_cause(headers);
   }
   std::uint32_t header_count = headers.count();
   if (const ExactTime time = flow.record.exact.at(timestamp);

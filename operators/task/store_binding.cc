@@ -1,4 +1,5 @@
 #include "operators/task/store_lateness.h"
+#include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/store_binding.h>
 #include <weir/runtime/assert.h>
@@ -33,6 +34,7 @@ Timestamp StoreBinding::time() const {
 }
 
 bool StoreBinding::check(const Status& status) const {
+  observe_changes(core_->site().task);
   if (!status.ok()) {
     core_->fail(status.error(), FailureKind::kInfrastructure);
   }

@@ -4,6 +4,7 @@
 #include "operators/task/node_clock.h"
 #include "operators/task/orphaned_values.h"
 #include "operators/task/release_pauses.h"
+#include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/column_list.h>
 #include <weir/operators/internal/row_states.h>
@@ -107,6 +108,7 @@ class TableTtlNode final : public Node, public StreamTimer {
       Flow flow;
       flow.record.timestamp = Store::timestamp(*entry) + ttl_ms_;
       flow.record.stream_time = stream_time;
+      const CauseScope cause(cache_.task(), TraceCause::Kind::kExpiry, flow.record.timestamp);
       const std::string old_value(Store::value(*entry).view());
       WEIR_TRY(cache_.store().put(entry, NullableBytes(), flow.record.timestamp));
       if (orphans_.has_value()) {

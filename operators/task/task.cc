@@ -3,6 +3,7 @@
 #include "operators/plan/record_path.h"
 #include "operators/plan/tie_ranks.h"
 #include "operators/task/task_builder.h"
+#include "operators/task/task_trace.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/internal/keyed_sink.h>
@@ -10,7 +11,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <exception>
 #include <set>
 #include <utility>
 
@@ -31,24 +31,6 @@ std::string_view topic_for_serdes(const Plan& plan, std::string_view topic) {
 
 }  // namespace
 
-void Task::fail_with_current_exception() {
-  std::string what;
-  try {
-    throw;
-  } catch (const std::exception& exception) {
-    what = exception.what();
-  } catch (...) {
-    what = "an exception that is not a std::exception";
-  }
-  if (!context_.failed()) {
-    context_.fail(
-        Error(Errc::kHandlerThrew,
-              fmt::format("a function of the topology threw: {}; nothing of it was committed, "
-                          "correct the function or the record and start the application again",
-                          what)));
-  }
-}
-
 Task::Task(TaskParts parts)
     : parts_(std::move(parts)),
       task_id_(parts_.id.to_string()),
@@ -64,6 +46,9 @@ Task::Task(TaskParts parts)
 }
 
 Task::~Task() {
+  if (parts_.plan->traces != nullptr) {
+    parts_.plan->traces->remove(context_);
+  }
   context_.fail(Error(Errc::kClosed, "the task is closed"));  // its sinks send nothing more
   for (const Step& step : steps_) {
     if (step.node->is_open()) {
@@ -143,6 +128,9 @@ Status Task::build() {
   }
   context_.set_exposes_aborted_output(parts_.exposes_aborted_output);
   run_users_code([&] { make_nodes(); });
+  if (plan.traces != nullptr) {
+    start_trace();
+  }
   if (idle_.is_enabled() || !timers_.empty()) {
     timer_time_ = &times_.declare("weir:stream-time");
   }
@@ -273,6 +261,9 @@ void Task::committed() {
   context_.set_awaits_commit(false);
   context_.future().committed();
   times_.committed();
+  if (TaskTrace* const trace = trace_of(context_)) {
+    trace->committed();
+  }
   if (order_ != nullptr) {
     order_->committed();
   }
@@ -416,18 +407,6 @@ Status Task::retry_after_outage() {
 
 void Task::take(const PartitionGroup::Run& run, std::size_t count) {
   order_ == nullptr ? fifos_.take(run.partition, count) : order_->take(run, count, is_untimed(run));
-}
-
-Error Task::stop_at(const PartitionGroup::Run& run, std::size_t failed) {
-  const Offset offset = run.records[failed].offset.plus(passed(run.partition).records);
-  counters_.count_input(readers_[run.partition].source->id, failed + 1);
-  take(run, failed);
-  if (!context_.blames_record()) {
-    return Error(context_.status().error()).with_context("task " + task_id_);
-  }
-  return Error(context_.status().error())
-      .with_context(fmt::format("task {} at {} offset {}", parts_.id.to_string(),
-                                inputs_[run.partition].to_string(), offset.value()));
 }
 
 // Searches from the end, where the highest timestamp usually is.
@@ -586,7 +565,8 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
   if (punctuates && !stream_punctuations_.empty()) {
     run.records = run.records.first(records_until_punctuation(run.records));
   }
-  WEIR_TRY_ASSIGN(const std::size_t count, process_run(run));
+  WEIR_TRY_ASSIGN(const std::size_t count,
+                  parts_.plan->traces == nullptr ? process_run(run) : process_traced(run));
   processed_.add(count);
   if (punctuates && !stream_punctuations_.empty() && count != 0) {
     if (release_pauses_.any()) {
@@ -636,14 +616,6 @@ Result<std::size_t> Task::process(std::size_t records_max) {
   }
   WEIR_TRY(flush_sinks());
   return processed;
-}
-
-Status Task::status_in(std::string_view activity) const {
-  if (!context_.failed()) {
-    return {};
-  }
-  return Error(context_.status().error())
-      .with_context(fmt::format("task {} while {}", task_id_, activity));
 }
 
 void Task::fire_timers(Timestamp time) {
@@ -787,6 +759,7 @@ Status Task::flush_results() {
       release_schedule_->publish();
     }
   });
+  observe_changes(context_);
   store_bounds_.restore();
   release_pauses_.save();
   WEIR_TRY(status_in("results left its stores"));

@@ -20,6 +20,7 @@
 #include "operators/task/task_warnings.h"
 #include "operators/task/timestamp_assigner.h"
 
+#include <weir/operators/app_snapshot.h>
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/internal/processor_host.h>
 #include <weir/operators/internal/sink_buffer.h>
@@ -233,6 +234,8 @@ class Task final : private ProcessorHost {
   bool failed_on_record() const {
     return context_.failed() && context_.failure_kind() == FailureKind::kRecord;
   }
+  // The record that has stopped the task.
+  std::optional<RecordPlace> failed_record() const;
   const std::vector<state::KeyValueStore*>& stores() const { return parts_.stores; }
   std::uint64_t processed() const { return processed_.value(); }
   const Counter& processed_counter() const { return processed_; }
@@ -284,6 +287,7 @@ class Task final : private ProcessorHost {
     bool is_unread = false;  // no record of the partition has ever been processed
     StagedRecords staged = {};
     Passed passed = {};
+    Offset failed_at = kNoOffset;
   };
   struct Step {
     NodeId id = 0;
@@ -318,6 +322,7 @@ class Task final : private ProcessorHost {
   void make_nodes();
   void pace_caches();
   void start_timer();
+  void start_trace();
   Status prepare_outputs();
   void enqueue(std::size_t index, RecordBlock block);
   // Extracts the timestamps of the next staged records, if the input's FIFO has fewer than `wanted`.
@@ -389,6 +394,8 @@ class Task final : private ProcessorHost {
   // Returns the number of records that it offered to the source node.
   std::size_t consume(const PartitionGroup::Run& run, Flow& flow);
   Result<std::size_t> process_run(const PartitionGroup::Run& run);
+  // Processes only the first record, as the cause of what happens.
+  Result<std::size_t> process_traced(PartitionGroup::Run run);
   // Leaves the position at the record that failed and says where that is.
   Error stop_at(const PartitionGroup::Run& run, std::size_t failed);
 

@@ -1,4 +1,7 @@
+#include "operators/task/task_trace.h"
+
 #include <weir/operators/internal/flow.h>
+#include <weir/operators/internal/run_observer.h>
 #include <weir/operators/internal/sink_nodes.h>
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
@@ -144,6 +147,12 @@ void TaskContext::drop(DropReason reason, const Flow& flow, std::string_view nam
   }
   ++of_operator->records.at(static_cast<std::size_t>(reason));
   dropped_.add(1);
+  if (place_.plan != nullptr && place_.plan->observer != nullptr) {
+    place_.plan->observer->dropped(drop_reason_name(reason));
+  }
+  if (TaskTrace* const trace = trace_of(*this)) {
+    trace->dropped(reason, flow, name);
+  }
   Counter& of_reason = dropped_by_reason_.at(static_cast<std::size_t>(reason));
   of_reason.add(1);
   if (of_reason.value() == 1) {

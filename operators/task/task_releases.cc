@@ -1,4 +1,5 @@
 #include "operators/task/task.h"
+#include "operators/task/task_trace.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,6 +11,7 @@ namespace weir::internal {
 
 void Task::advance(const Step& step, Timestamp time) {
   if (time >= 0 && !context_.failed()) {
+    const CauseScope cause(context_, TraceCause::Kind::kRelease, time);
     Flow flow;
     flow.record.timestamp = time;
     flow.record.stream_time = fifos_.stream_time();

@@ -72,6 +72,14 @@ std::size_t TimestampAssigner::accepted(std::span<const RecordView> records) con
       records.begin());
 }
 
+Timestamp TimestampAssigner::own_time(const RecordView& record) const {
+  if (accepted({&record, 1}) > 0) {
+    return record.timestamp;
+  }
+  const Substitution& substitution = substitutions_.front();
+  return substitution.exception == nullptr ? substitution.extracted : substitution.original;
+}
+
 // A record in the future is processed alone, because the task may have to commit after it.
 std::span<const RecordView> TimestampAssigner::untimed(std::span<const RecordView> records) {
   untimed_.clear();

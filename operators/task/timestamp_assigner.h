@@ -39,6 +39,8 @@ class TimestampAssigner {
   void forget_records();
   // The number of records before the first one that is queued with a substitute time.
   std::size_t accepted(std::span<const RecordView> records) const;
+  // Of the next record, even if it has a substitute.
+  Timestamp own_time(const RecordView& record) const;
   // If accepted() returned 0: copies of the next records with their own timestamps, valid until the
   // next call. Empty if the first record is refused.
   std::span<const RecordView> untimed(std::span<const RecordView> records);

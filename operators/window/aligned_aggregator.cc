@@ -11,7 +11,7 @@ bool AlignedAggregator::aggregate(ByteView key, Flow& flow) {
   }
   Timestamp first = pane_.first_start;
   for (; first < open_from() && first <= pane_.last_start; first += shape().advance_ms) {
-    drop_late(flow);
+    drop_late(first, flow);
   }
   if (first > pane_.last_start) {
     return first == pane_.first_start;  // a record without windows is not late

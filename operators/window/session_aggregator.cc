@@ -23,7 +23,7 @@ class SessionAggregator final : public WindowAggregator {
       end = std::max(end, neighbor.end);
     }
     if (end < open_from()) {
-      drop_late(flow);
+      drop_late(end, flow);
       return false;
     }
     // The user's functions run before the first write, so a skipped record deletes no session.

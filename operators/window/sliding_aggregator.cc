@@ -33,7 +33,7 @@ class SlidingAggregator final : public WindowAggregator {
   bool aggregate(ByteView key, Flow& flow) override {
     const Timestamp time = flow.record.timestamp;
     if (time < open_from()) {
-      drop_late(flow);
+      drop_late(std::max<Timestamp>(flow.record.timestamp - shape().size_ms, 0), flow);
       return false;
     }
     busy_ = find_busy(key);
@@ -272,7 +272,7 @@ class SlidingAggregator final : public WindowAggregator {
   // Returns whether the current record was added to the window.
   bool apply(const Step& step, ByteView key, Flow& flow) {
     if (step.start < open_from()) {
-      drop_late(flow);
+      drop_late(std::max<Timestamp>(flow.record.timestamp - shape().size_ms, 0), flow);
       return false;
     }
     const Timestamp time = flow.record.timestamp;

@@ -1,6 +1,7 @@
 #include "operators/calendar/window_shape.h"
 #include "operators/plan/time_plan.h"
 #include "operators/task/node_clock.h"
+#include "operators/task/task_trace.h"
 #include "operators/window/suppress_buffer.h"
 
 #include <weir/operators/internal/suppress_node.h>
@@ -142,6 +143,7 @@ Status SuppressNodeBase::release_first(const Flow& cause) {
   buffer_->release().begin_row(taken.key);
   Flow flow{.record = update.context, .key_bytes = ByteView(taken.key), .has_key_bytes = true};
   flow.record.stream_time = cause.record.stream_time;
+  const CauseScope held(site_.task, flow.record);
   site_.guard(flow, [&] {
     forward(
         {taken.key, update.new_value, sends_old_values_ ? update.forwarded_value : NullableBytes()},

@@ -1,5 +1,8 @@
 #include "operators/window/window_aggregator.h"
 
+#include "operators/task/store_lateness.h"
+#include "operators/task/task_trace.h"
+
 #include <weir/operators/internal/processor_host.h>
 #include <weir/state/row_key.h>
 
@@ -115,7 +118,7 @@ Timestamp WindowAggregator::last_closed_at() const {
                           (shape_.kind == WindowKind::kHopping ? shape_.advance_ms : 1));
 }
 
-void WindowAggregator::drop_late(const Flow& flow) {
+void WindowAggregator::drop_late(Timestamp position, const Flow& flow) {
   for (std::int64_t i = 0; i < weight(); ++i) {
     site_.drop(DropReason::kLate, flow);
   }
@@ -127,6 +130,9 @@ void WindowAggregator::drop_late(const Flow& flow) {
     site_.task.late_records().add({LateKind::kWindow, rows().options().name,
                                    std::max(time_, closed_at) - flow.record.timestamp,
                                    shape_.grace_ms});
+    note_needed_grace(
+        site_.task, rows().options().name,
+        std::max(time_, closed_at) - shape_.closes_at(position) + shape_.grace_ms + 1);
   }
 }
 
@@ -267,6 +273,7 @@ void WindowAggregator::write(Entry* entry, Timestamp position, const EncodedAggr
                  state::KeyValueStore::timestamp(*entry));
   }
   pending_from_ = std::min(pending_from_, position);
+  observe_changes(site_.task);
   if (!emits_on_close() && (!value.is_null() || forwards_delete(position))) {
     cache_.updated(entry, old_value, timestamp, flow);
   }
@@ -393,6 +400,8 @@ void WindowAggregator::emit_closed(ByteView first_row, const Flow& flow) {
     row.timestamp = found.timestamp();
     release_.begin_row(
         row.key, shape_.kind == WindowKind::kSession ? static_cast<std::uint64_t>(row.start) : 0);
+    const CauseScope cause(site_.task, TraceCause::Kind::kWindow,
+                           trace_of(site_.task) == nullptr ? 0 : shape_.closes_at(row.time));
     emit_final(row, closing);
   }
   check(found.status());

@@ -117,7 +117,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   void write(Entry* entry, Timestamp position, const EncodedAggregate& aggregate,
              Timestamp timestamp, Flow& flow);
   // Called for each closed window that the current record misses.
-  void drop_late(const Flow& flow);
+  // `position` is that of the earliest window that the record misses.
+  void drop_late(Timestamp position, const Flow& flow);
 
   // On an error of the store, these fail the task and unwind to it.
   void check(const Status& status) {

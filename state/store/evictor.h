@@ -16,6 +16,9 @@ class Evictor {
 
   explicit Evictor(KeyValueStore& store);
 
+  // The entries of the commit scope in the order of their first change. None can be evicted.
+  static std::span<Entry* const> pinned(const KeyValueStore& store) { return store.scope_; }
+
   std::size_t allowance() const { return allowance_; }
   std::size_t renew_at() const { return renew_at_; }
   std::size_t spill_bytes() const { return spill_bytes_; }
