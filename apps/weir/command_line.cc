@@ -55,7 +55,7 @@ CLI::Option* repeatable(CLI::Option* option, const std::string& type_name) {
 
 CLI::Option* one_of(CLI::Option* option, const std::vector<std::string>& choices) {
   return option->type_name(fmt::format("{}", fmt::join(choices, "|")))
-      ->check(CLI::IsMember(choices).description(""));
+      ->check(one_of_values(choices));
 }
 
 CLI::Option* as_time(CLI::Option* option) {

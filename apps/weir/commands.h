@@ -111,6 +111,8 @@ struct ConsumeOptions {
   RegistryOptions registry;
   SchemaInputOptions::Field bare_key;  // a file
   SchemaInputOptions::Field bare_value;
+  std::optional<std::string> key;
+  bool prints_csv = false;
 };
 int consume(const CommonOptions& common, const ConsumeOptions& options);
 

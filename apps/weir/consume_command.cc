@@ -3,6 +3,7 @@
 #include "apps/lib/report/group_reset.h"
 #include "apps/lib/report/output_type_cache.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/consume_output.h"
 #include "apps/weir/consume_plan.h"
 #include "apps/weir/recorded_types.h"
 #include "apps/weir/report_access.h"
@@ -42,6 +43,13 @@ RecordFormat record_format_of(const ConsumeOptions& options) {
   return format;
 }
 
+ConsumeOutput::Form form_of(const CommonOptions& common, const ConsumeOptions& options) {
+  if (options.prints_csv) {
+    return ConsumeOutput::Form::kCsv;
+  }
+  return common.format == Format::kJson ? ConsumeOutput::Form::kJson : ConsumeOutput::Form::kText;
+}
+
 bool may_be_binary(const RecordView& record) {
   const auto is_unusual = [](unsigned char byte) { return byte < '\t' || byte > '~'; };
   return std::ranges::any_of(record.key.view_or_empty(), is_unusual) ||
@@ -58,12 +66,12 @@ class ConsumeRun final : private GroupListener {
         options_(options),
         settings_(settings),
         log_(log),
-        may_hint_(common.format == Format::kText && !common.quiet) {}
+        may_hint_(form_of(common, options) == ConsumeOutput::Form::kText && !common.quiet) {}
 
   Status execute() {
     if (format_.key_format == kSchemaFormat || format_.value_format == kSchemaFormat) {
       WEIR_TRY_ASSIGN(const auto serdes, open_registry(options_.registry, log_.backend()));
-      schemas_.emplace(serdes.schema_registry, options_.topic, format_, common_.format);
+      use_schemas(serdes.schema_registry);
       WEIR_TRY(schemas_->use_file(RecordPart::kKey, options_.bare_key.schema,
                                   options_.bare_key.message));
       WEIR_TRY(schemas_->use_file(RecordPart::kValue, options_.bare_value.schema,
@@ -90,6 +98,7 @@ class ConsumeRun final : private GroupListener {
     WEIR_TRY(start());
     has_started_ = true;
     note_failure(read_all());
+    note_failure(output_.finish());
     note_failure(commit());
     note_failure(consumer_->close());
     note_failure(schemas_ ? schemas_->summary() : Status());
@@ -118,6 +127,43 @@ class ConsumeRun final : private GroupListener {
     if (failure_.ok()) {
       failure_ = status;
     }
+  }
+
+  // A key that is shown or compared is decoded even without --print-key.
+  void use_schemas(std::shared_ptr<SchemaRegistry> registry) {
+    RecordFormat decoded = format_;
+    decoded.print_key = format_.print_key || options_.key.has_value() || output_.may_be_table();
+    schemas_.emplace(std::move(registry), options_.topic, decoded,
+                     options_.prints_csv ? Format::kJson : common_.format);
+  }
+
+  // A table or CSV is of no use with bytes, so it follows the schema ids of the first record.
+  void find_schemas(const RecordView& first) {
+    const auto names_schema = [&](const std::string& format, NullableBytes bytes, RecordPart part) {
+      return format == "string" && has_schema_id(bytes.view_or_empty(), first.headers, part);
+    };
+    if (!names_schema(format_.value_format, first.value, RecordPart::kValue)) {
+      return;
+    }
+    const auto serdes = open_registry(options_.registry, log_.backend());
+    const auto decodes = [&](NullableBytes bytes, RecordPart part) {
+      std::string json;
+      return RecordDecoder(*serdes->schema_registry, part, options_.topic)
+          .to_json(bytes.view_or_empty(), first.headers, json)
+          .ok();
+    };
+    if (!serdes.ok() || !decodes(first.value, RecordPart::kValue)) {
+      return;
+    }
+    format_.value_format = kSchemaFormat;
+    if (!format_.windowed_keys && names_schema(format_.key_format, first.key, RecordPart::kKey) &&
+        decodes(first.key, RecordPart::kKey)) {
+      format_.key_format = kSchemaFormat;
+    }
+    format_.readable_keys = format_.readable_values = std::nullopt;
+    lacks_type_ = false;
+    use_schemas(serdes->schema_registry);
+    output_.set_type(std::nullopt);
   }
 
   Status start() {
@@ -279,6 +325,7 @@ class ConsumeRun final : private GroupListener {
     const auto type = report::recorded_output_type(access_of(log_, common_), options_.topic);
     if (type.ok() && !(type->key_layout.empty() && type->value_layout.empty())) {
       apply_recorded_type(*type, format_);
+      output_.set_type(*type);
       lacks_type_ = false;
     }
   }
@@ -301,7 +348,13 @@ class ConsumeRun final : private GroupListener {
           (printed_ == 0 || std::ranges::any_of(batch.records, may_be_binary))) {
         follow_type();
       }
+      if (!batch.records.empty() && std::exchange(seeks_schemas_, false) && !schemas_) {
+        find_schemas(batch.records.front());
+      }
       print_batch(batch);
+    }
+    if (options_.follow) {
+      output_.flush();  // otherwise a table measures more rows first
     }
     out_.flush();
     if (options_.follow && records.empty()) {
@@ -327,20 +380,35 @@ class ConsumeRun final : private GroupListener {
   void print_batch(const log::ConsumerBatch& batch) {
     const Offset end = options_.follow ? Offset(INT64_MAX) : plan_.ranges[*batch.partition].end;
     for (const RecordView& record : batch.records) {
-      const std::optional<DecodedFields> decoded =
-          record.offset >= end || has_enough() ? std::nullopt : decode(*batch.partition, record);
-      if (!decoded) {
+      if (record.offset >= end || has_enough() || !print_if_selected(*batch.partition, record)) {
         unprinted_.try_emplace(*batch.partition,
                                CommittedOffset{record.offset, batch.leader_epoch, {}});
         return;
       }
-      if (may_hint_) {
-        constexpr std::uint64_t kRecordsInspected = 100;
-        may_hint_ = !hint_if_binary(format_, record) && printed_ < kRecordsInspected;
-      }
-      print_record(out_, common_.format, format_, *batch.partition, record, *decoded);
-      ++printed_;
     }
+  }
+
+  // Returns false if reading must stop before the record.
+  bool print_if_selected(const TopicPartition& partition, const RecordView& record) {
+    const auto is_other = [&](const DecodedFields& decoded) {
+      return options_.key.has_value() && !has_key(format_, record, decoded, *options_.key);
+    };
+    if (format_.key_format != kSchemaFormat && is_other({})) {
+      return true;
+    }
+    const std::optional<DecodedFields> decoded = decode(partition, record);
+    if (!decoded || (format_.key_format == kSchemaFormat && is_other(*decoded))) {
+      return decoded.has_value();
+    }
+    if (may_hint_) {
+      constexpr std::uint64_t kRecordsInspected = 100;
+      may_hint_ = !hint_if_binary(format_, record) && printed_ < kRecordsInspected;
+    }
+    const Status printed = output_.print(partition, record, *decoded);
+    note_failure(printed);
+    cannot_decode_ = !printed.ok();
+    ++printed_;
+    return printed.ok();
   }
 
   // A follower waits for an unavailable registry. Any other reader stops before the record.
@@ -355,7 +423,7 @@ class ConsumeRun final : private GroupListener {
         cannot_decode_ = true;
         return std::nullopt;
       }
-      out_.flush();
+      output_.flush();
       say("{}: {}; trying again\n", kProgram, decoded.error().message());
       weir::internal::pause_for(kClusterCheckInterval);
     }
@@ -366,7 +434,11 @@ class ConsumeRun final : private GroupListener {
   // broken pipe it is unknown what the reader saw, so nothing more is committed.
   Status commit() {
     next_commit_ = system_clock().monotonic() + settings_.auto_commit_interval;
-    if (!commits() || out_.broken()) {
+    if (!commits()) {
+      return {};
+    }
+    output_.flush();
+    if (out_.broken()) {
       return {};
     }
     WEIR_TRY_ASSIGN(log::ConsumerOffsets offsets, consumer_->positions());
@@ -401,7 +473,9 @@ class ConsumeRun final : private GroupListener {
   std::optional<internal::SplitKeyWatch> split_keys_;
   Status failure_;  // the first one
   std::unique_ptr<log::Consumer> consumer_;
-  Output out_;
+  ConsumeOutput output_{form_of(common_, options_), format_};
+  Output& out_ = output_.stream();
+  bool seeks_schemas_ = !format_.is_chosen && (options_.prints_csv || output_.may_be_table());
   std::uint64_t printed_ = 0;
   log::ConsumerOffsets unprinted_;            // the first record that was polled but not printed
   std::map<TopicPartition, Offset> settled_;  // the start position, then the last commit
@@ -438,6 +512,11 @@ int consume(const CommonOptions& common, const ConsumeOptions& options) {
   const Result<log::ConsumerOptions> settings = consumer_options_of(options);
   if (!settings.ok()) {
     return report(kProgram, settings.error());
+  }
+  if (options.prints_csv && (options.follow || !settings->group_id.empty())) {
+    return report(kProgram, Error(Errc::kInvalidArgument,
+                                  "-o csv knows its columns only after the last record, so it "
+                                  "cannot follow a topic or commit to a group; use `weir export`"));
   }
   const Access access = settings->group_id.empty() ? Access::kRead : Access::kWrite;
   if (options.follow && common.is_cluster()) {

@@ -146,6 +146,21 @@ void define_produce(CommandLine& line) {
   add_schema_input(command, options.schemas);
 }
 
+// No other command prints CSV.
+void add_consume_csv(CLI::App& root, const CLI::App& command, ConsumeOptions& options) {
+  const auto take = [&command, &options](std::string& format) -> std::string {
+    if (!command.parsed() || format == "0" || format == "1") {
+      return {};
+    }
+    options.prints_csv = format == "csv";
+    format = options.prints_csv ? "text" : format;
+    return one_of_values({"text", "json", "csv"})(format);
+  };
+  root.get_option("--output-format")
+      ->description("Output format; json prints one object per line, and consume also has csv")
+      ->transform(CLI::Validator(take, ""));
+}
+
 void define_consume(CommandLine& line) {
   auto [command, options] = line.add(
       line.root(),
@@ -154,11 +169,15 @@ void define_consume(CommandLine& line) {
        {"weir consume orders --last 10 --follow",
         "weir consume orders --partition 0 --offset 100 --max-messages 5",
         "weir consume word-counts --print-key", "weir consume orders --time 2026-03-01 -o json",
-        "weir consume orders --group audit", "weir consume orders --value-format schema"},
+        "weir consume orders --group audit", "weir consume orders --value-format schema",
+        "weir consume word-counts --key tea", "weir consume orders -o csv"},
        "A group's committed offsets take precedence over --from-beginning and --latest."},
       consume);
   command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
   command.add_option("--partition", options.partition, "Read only this partition");
+  command.add_option("--key", options.key, "Print only the records with this key, in any window")
+      ->type_name("KEY");
+  add_consume_csv(line.root(), command, options);
   command.add_flag("--from-beginning", options.from_beginning,
                    "Start at the earliest record (the default)");
   command.add_flag("--latest", options.latest, "Start at the end of each partition");

@@ -58,13 +58,6 @@ DecodedFields readable_fields(Format format, const RecordFormat& text, const Rec
           show(text.readable_values, record.value)};
 }
 
-std::string timestamp_text(const RecordFormat& text, Timestamp time) {
-  return text.is_readable && time >= 0
-             ? text.windowed_keys.value_or(internal::OutputKeys(internal::OutputType()))
-                   .time_text(time)
-             : std::to_string(time);
-}
-
 void print_json_record(Output& out, const RecordFormat& text, const TopicPartition& partition,
                        const RecordView& record, const DecodedFields& decoded) {
   std::string object = json_record(partition, record);
@@ -101,16 +94,9 @@ bool hint_for_field(RecordPart part, ByteView bytes, HeadersView headers,
   return true;
 }
 
-std::string headers_text(const HeadersView& headers) {
-  std::string text;
-  for (const HeaderView& header : headers) {
-    text += fmt::format("{}{}:{}", text.empty() ? "" : ",", header.name,
-                        header.value.is_null() ? ByteView("null") : header.value.view());
-  }
-  return text.empty() ? "NO_HEADERS" : text;
-}
-
-void print_text_record(Output& out, const RecordFormat& text, const TopicPartition& partition,
+// `out` is an Output or a Line.
+template <class Out>
+void print_text_record(Out& out, const RecordFormat& text, const TopicPartition& partition,
                        const RecordView& record, const DecodedFields& decoded) {
   const auto write = [&](std::string_view field) {
     if (text.escapes) {
@@ -130,12 +116,13 @@ void print_text_record(Output& out, const RecordFormat& text, const TopicPartiti
     }
   };
   if (text.print_timestamp) {
-    out.write(
-        fmt::format("CreateTime:{}{}", timestamp_text(text, record.timestamp), text.separator));
+    out.write(fmt::format("{}{}{}", text.has_labels ? "CreateTime:" : "",
+                          timestamp_text(text, record.timestamp), text.separator));
   }
   if (text.print_offset) {
-    out.write(fmt::format("Partition:{}{}Offset:{}{}", partition.partition.value(), text.separator,
-                          record.offset.value(), text.separator));
+    out.write(fmt::format("{}{}{}{}{}{}", text.has_labels ? "Partition:" : "",
+                          partition.partition.value(), text.separator,
+                          text.has_labels ? "Offset:" : "", record.offset.value(), text.separator));
   }
   if (text.print_headers) {
     write(headers_text(record.headers));
@@ -154,6 +141,22 @@ void print_text_record(Output& out, const RecordFormat& text, const TopicPartiti
 }
 
 }  // namespace
+
+std::string timestamp_text(const RecordFormat& text, Timestamp time) {
+  return text.is_readable && time >= 0
+             ? text.windowed_keys.value_or(internal::OutputKeys(internal::OutputType()))
+                   .time_text(time)
+             : std::to_string(time);
+}
+
+std::string headers_text(const HeadersView& headers) {
+  std::string text;
+  for (const HeaderView& header : headers) {
+    text += fmt::format("{}{}:{}", text.empty() ? "" : ",", header.name,
+                        header.value.is_null() ? ByteView("null") : header.value.view());
+  }
+  return text.empty() ? "NO_HEADERS" : text;
+}
 
 std::string field_text(const NullableBytes& bytes, const std::string& format) {
   if (bytes.is_null()) {
@@ -182,10 +185,22 @@ bool hint_if_binary(const RecordFormat& text, const RecordView& record) {
                          text.key_format));
 }
 
+std::string record_line(const RecordFormat& text, const TopicPartition& partition,
+                        const RecordView& record, const DecodedFields& decoded) {
+  struct Line {
+    std::string bytes;
+    void write(std::string_view part) { bytes += part; }
+  } line;
+  const bool is_readable = text.readable_keys || text.readable_values;
+  print_text_record(line, text, partition, record,
+                    is_readable ? readable_fields(Format::kText, text, record) : decoded);
+  return std::move(line.bytes);
+}
+
 void print_record(Output& out, Format format, const RecordFormat& text,
                   const TopicPartition& partition, const RecordView& record,
                   const DecodedFields& decoded) {
-  const auto print = format == Format::kJson ? print_json_record : print_text_record;
+  const auto print = format == Format::kJson ? print_json_record : print_text_record<Output>;
   if (text.readable_keys || text.readable_values) {
     print(out, text, partition, record, readable_fields(format, text, record));
   } else {

@@ -27,6 +27,7 @@ struct RecordFormat {
   std::optional<internal::OutputKeys> windowed_keys = {};
   bool escapes = stdout_is_terminal();  // files and pipes receive the bytes unchanged
   bool is_readable = false;
+  bool has_labels = true;  // such as "Offset:", which a heading replaces
   // Set for --readable, if the recorded type is JSON with known members or is binary.
   std::optional<ReadableJson> readable_keys = {};
   std::optional<ReadableJson> readable_values = {};
@@ -49,6 +50,12 @@ std::string field_text(const NullableBytes& bytes, const std::string& format);
 // If the record would be printed as binary data, suggests a format on stderr and returns true.
 bool hint_if_binary(const RecordFormat& text, const RecordView& record);
 
+std::string timestamp_text(const RecordFormat& text, Timestamp time);
+std::string headers_text(const HeadersView& headers);
+
+// What print_record() writes as text.
+std::string record_line(const RecordFormat& text, const TopicPartition& partition,
+                        const RecordView& record, const DecodedFields& decoded);
 // One line: as text by `text`, or as JSON.
 void print_record(Output& out, Format format, const RecordFormat& text,
                   const TopicPartition& partition, const RecordView& record,

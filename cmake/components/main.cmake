@@ -17,3 +17,4 @@ weir_library(main DEPENDS weir export import SOURCES ${main_sources}
           apps/lib/main/include/weir/main/jobs.h apps/lib/main/include/weir/main/program.h
           apps/lib/main/include/weir/main/replay.h apps/lib/main/include/weir/main/start.h
   BASE_DIR apps/lib/main/include LINK_PRIVATE weir_cli weir::registry TBB::tbb $<BUILD_INTERFACE:CLI11::CLI11>)
+target_compile_definitions(weir_main PRIVATE WEIR_VERSION="${PROJECT_VERSION}")

@@ -10,10 +10,12 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -25,7 +27,34 @@ CLI::Validator not_empty(const char* message) {
           ""};
 }
 
+std::string refused_value(const std::string& text, std::span<const std::string> values) {
+  return fmt::format("'{}' is not possible here; use {}{}{}", text,
+                     fmt::join(values.first(values.size() - 1), ", "),
+                     values.size() > 1 ? " or " : "", values.back());
+}
+
+// A command that has further formats lists them in the option's type, and turns them into these.
+// Released programs also accept the numbers of the formats.
+void add_format_option(CLI::App& app, Format& format) {
+  const auto choose = [&format](const std::string& name) {
+    format = name == "json" || name == "1" ? Format::kJson : Format::kText;
+  };
+  CLI::Option* const option = app.add_option_function<std::string>(
+      "-o,--output-format", choose, "Output format; json prints one object per line");
+  option->type_name("text|json")->check([option](const std::string& name) {
+    const bool is_known = name == "text" || name == "json" || name == "0" || name == "1";
+    return is_known ? "" : refused_value(name, CLI::detail::split(option->get_type_name(), '|'));
+  });
+}
+
 }  // namespace
+
+CLI::Validator one_of_values(std::vector<std::string> values) {
+  return {[choices = std::move(values)](const std::string& text) {
+            return std::ranges::count(choices, text) > 0 ? "" : refused_value(text, choices);
+          },
+          ""};
+}
 
 std::string default_data_directory() {
   const char* from_environment = std::getenv("WEIR_DATA");
@@ -61,12 +90,7 @@ void add_common_options(CLI::App& app, CommonOptions& options) {
                  "Local application state (default: DATA/state, or ./weir-state/CLUSTER_ID)")
       ->type_name("DIR")
       ->check(not_empty("the path is empty; specify a directory"));
-  app.add_option("-o,--output-format", options.format,
-                 "Output format; json prints one object per line")
-      ->type_name("text|json")
-      ->transform(CLI::CheckedTransformer(std::map<std::string, Format>{{"text", Format::kText},
-                                                                        {"json", Format::kJson}})
-                      .description(""));
+  add_format_option(app, options.format);
   app.add_flag("-v,--verbose", options.verbose, "Also print informational and debug log messages");
   app.add_flag("-q,--quiet", options.quiet, "Print only errors on stderr");
   app.fallthrough();
@@ -186,6 +210,22 @@ std::string option_suggestion(const CLI::App& command) {
   return {};
 }
 
+// CLI11 says only that it could not convert the value of an option.
+std::string conversion_message(const CLI::App& command, const std::string& message) {
+  for (const CLI::App* at = &command; at != nullptr; at = at->get_parent()) {
+    for (const CLI::Option* option : at->get_options()) {
+      const std::string type = option->get_type_name();
+      const bool is_whole = type.starts_with("INT") || type.starts_with("UINT");
+      if (option->count() == 1 && (is_whole || type.starts_with("FLOAT")) &&
+          message == CLI::ConversionError(option->get_name(), option->results()).what()) {
+        return fmt::format("{}: '{}' is not a {}number, or is too large", option->get_name(),
+                           option->results().front(), is_whole ? "whole " : "");
+      }
+    }
+  }
+  return message;
+}
+
 // "weir: --topic is required; see weir topic create --help".
 std::string failure_message(const CLI::App* app, const CLI::Error& error) {
   const CLI::App* at = app;
@@ -193,7 +233,7 @@ std::string failure_message(const CLI::App* app, const CLI::Error& error) {
     at = at->get_subcommands().front();
   }
   return fmt::format(
-      "{}: {}{}; see {} --help\n", app->get_name(), escaped(error.what()),
+      "{}: {}{}; see {} --help\n", app->get_name(), escaped(conversion_message(*at, error.what())),
       dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr ? option_suggestion(*at) : "",
       full_name(*at));
 }

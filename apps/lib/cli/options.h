@@ -11,7 +11,8 @@
 
 namespace CLI {
 class App;
-}
+class Validator;
+}  // namespace CLI
 
 namespace weir::cli {
 
@@ -37,6 +38,9 @@ struct CommonOptions : LogLocation {
   bool verbose = false;
   bool quiet = false;
 };
+
+// Accepts these values of an option, and names them in its error.
+CLI::Validator one_of_values(std::vector<std::string> values);
 
 // $WEIR_DATA, else ./weir-data.
 std::string default_data_directory();

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -227,11 +228,13 @@ Status CsvConverter::choose_values() {
     }
   }
   if (value_members_.empty()) {
-    return header_error(
-        fmt::format("no column ({}) is {}; add a header with their names, or set --columns, "
-                    "--delimiter or --input-format",
-                    shown_cells(names_),
-                    values.is_struct ? "a member of the record" : "a field of the schema"));
+    std::vector<std::string> expected;
+    std::ranges::transform(values.fields, std::back_inserter(expected), &SchemaField::name);
+    return header_error(fmt::format(
+        "no column ({}) is {} ({}); add a header with their names, or set --columns, "
+        "--delimiter or --input-format",
+        shown_cells(names_), values.is_struct ? "a member of the record" : "a field of the schema",
+        shown_cells(expected)));
   }
   if (!values.is_struct && !unknown.empty()) {
     notices_->warn("columns", header_.line,

@@ -40,10 +40,14 @@ bool has_rank_column(const ResultForm& form) {
 
 }  // namespace
 
-CsvResults::CsvResults(ResultForms forms, exporting::CsvText text_form)
-    : topics_(std::move(forms)), text_form_(text_form) {
+CsvResults::CsvResults(ResultForms forms, exporting::CsvText text_form,
+                       std::vector<std::string> leading)
+    : topics_(std::move(forms)), leading_(std::move(leading)), text_form_(text_form) {
   if (topics_.size() > 1) {
     column_of("topic");
+  }
+  for (const std::string& name : leading_) {
+    column_of(name);
   }
   for (const auto& [topic, form] : topics_) {
     const internal::OutputKeys& keys = form.keys();
@@ -151,12 +155,16 @@ Status CsvResults::set_key(const ResultForm& form, ByteView bytes) {
   return window->end.empty() ? Status() : set_cell("window_end", window->end);
 }
 
-Status CsvResults::add(const std::string& topic, const RecordView& record) {
+Status CsvResults::add(const std::string& topic, const RecordView& record,
+                       std::span<const std::string> leading) {
   const ResultForm& form = topics_.at(topic);
   for (std::string& cell : cells_) {
     cell.clear();
   }
   WEIR_TRY(topics_.size() > 1 ? set_cell("topic", topic) : Status());
+  for (std::size_t i = 0; i < leading.size(); ++i) {
+    WEIR_TRY(leading[i].empty() ? Status() : set_cell(leading_.at(i), leading[i]));
+  }
   if (!record.key.is_null()) {
     WEIR_TRY(set_key(form, record.key.view()));
   }

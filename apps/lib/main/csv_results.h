@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -22,11 +23,13 @@ namespace weir::main_program {
 // Bounds: 1,000 columns, beyond which add() fails; those of cli::SortedRows.
 class CsvResults {
  public:
-  // With several topics, the first column names the topic.
-  CsvResults(ResultForms forms, exporting::CsvText text_form);
+  // With several topics, the first column names the topic. The `leading` ones precede the key.
+  CsvResults(ResultForms forms, exporting::CsvText text_form,
+             std::vector<std::string> leading = {});
 
   // Requires: the topic has a form. Errors: kInvalidRecord; those of cli::SortedRows.
-  Status add(const std::string& topic, const RecordView& record);
+  Status add(const std::string& topic, const RecordView& record,
+             std::span<const std::string> leading = {});
   Status print(cli::Output& out);
 
  private:
@@ -39,6 +42,7 @@ class CsvResults {
   std::size_t column_of(const std::string& name);
 
   ResultForms topics_;
+  std::vector<std::string> leading_;
   std::unordered_map<std::string, std::size_t> columns_;
   std::size_t fixed_columns_ = 0;  // those before the values
   std::string header_;

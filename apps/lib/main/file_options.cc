@@ -2,6 +2,7 @@
 
 #include "apps/lib/cli/format_options.h"
 #include "apps/lib/input/member_key.h"
+#include "apps/lib/main/own_options.h"
 
 #include <weir/runtime/http_settings.h>
 
@@ -52,7 +53,13 @@ void add_csv_text_option(CLI::App& app, exporting::CsvText& form) {
          "--csv-text", choose,
          "Quote all text of -o csv; plain adds no apostrophe to formulas, and spreadsheet also "
          "keeps 00501 from becoming a number")
-      ->check(CLI::IsMember({"plain", "spreadsheet"}));
+      ->check(cli::one_of_values({"plain", "spreadsheet"}))
+      ->type_name("plain|spreadsheet");
+}
+
+// A program's own option can replace one of run_main.
+bool is_given(const CLI::App& app, const std::string& name) {
+  return app.count(name) > 0 && app.get_option(name)->get_group() != kOwnOptionsGroup;
 }
 
 void check_printing_options(const CLI::App& app, const FileOptions& options) {
@@ -64,13 +71,15 @@ void check_printing_options(const CLI::App& app, const FileOptions& options) {
   if (!options.prints_csv && app.count("--csv-text") > 0) {
     throw CLI::RequiresError("--csv-text", "--output-format csv");
   }
-  if (options.prints_csv && app.count("--compare") > 0) {
-    throw CLI::ExcludesError("--compare", "--output-format csv");
+  for (const std::string name : {"--compare", "--why"}) {
+    if (options.prints_csv && is_given(app, name)) {
+      throw CLI::ExcludesError(name, "--output-format csv");
+    }
   }
   for (const std::string name :
-       {"--allow-loss", "--from-time", "--to-time", "--print-store", "--readable"}) {
+       {"--allow-loss", "--from-time", "--to-time", "--print-store", "--why", "--readable"}) {
     const bool suits_follow = name == "--readable" || (name == "--allow-loss" && !names_log(app));
-    if (!prints && app.count(name) > 0 && (options.follow.empty() || !suits_follow)) {
+    if (!prints && is_given(app, name) && (options.follow.empty() || !suits_follow)) {
       throw CLI::RequiresError(name, "--read or --replay");
     }
   }
@@ -135,13 +144,17 @@ void add_file_options(CLI::App& app, FileOptions& options) {
   app.add_option("--speed", options.speed,
                  "Write the records of --load at N times the pace of their event times")
       ->type_name("N")
-      ->check(CLI::Range(0.001, 1e12).description(""))
+      ->check([](const std::string& text) {
+        const bool is_valid = CLI::Range(0.001, 1e12)(text).empty();
+        return is_valid ? "" : fmt::format("'{}' is not a number from 0.001 to 1e12", text);
+      })
       ->needs(load)
       ->excludes("--as-written");
   app.add_option("--allow-loss", options.allowed_losses,
                  "Exit with 0 although --read or --replay lost records or timers for this reason; "
                  "repeatable")
-      ->check(CLI::IsMember({"late", "null_key", "future_timestamp", "timers", "dead_letter"}));
+      ->check(cli::one_of_values({"late", "null_key", "future_timestamp", "timers", "dead_letter"}))
+      ->type_name("late|null_key|future_timestamp|timers|dead_letter");
   app.add_flag("--readable", options.prints_readably,
                "Print times as ISO 8601 in the windows' zone, and members in their struct's order");
   app.get_option("--output-format")

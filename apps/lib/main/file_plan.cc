@@ -19,7 +19,7 @@ Result<FilePlan> plan_files(const std::string& directory, const Topology& topolo
     options.schema_registry =
         options.schema_registry != nullptr ? options.schema_registry : make_memory_registry();
   }
-  WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options)));
+  WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options), selection));
   if (trial.topics.has_lanes) {
     const bool has_event_times = std::ranges::any_of(
         trial.topics.inputs, [](const auto& input) { return input.second.has_payload_time; });

@@ -87,7 +87,8 @@ Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
                              sources.front().file.topic));
   }
   std::unique_ptr<FileLoad> load(new FileLoad(program, topics, settings, options, files));
-  WEIR_TRY(load->input_.read(sources));
+  FileProgress progress(program, options.common);
+  WEIR_TRY(load->input_.read(sources, &progress));
   warn_of_future(load->input_, settings, load->notices_);
   return load;
 }
@@ -139,7 +140,9 @@ Status FileLoad::open(Backend& log, ProgramRegistry& registry) {
 // Partitions are merged by timestamp, so only sorted input can be divided among them.
 Status FileLoad::run(log::Producer& producer, const std::string& /*topic*/) {
   std::map<std::string, Target> targets;
+  std::uint64_t total = 0;
   for (const auto& [topic, totals] : input_.totals()) {
+    total += totals.records;
     WEIR_TRY_ASSIGN(cli::Backfill backfill,
                     cli::Backfill::open(*admin_, producer, notices_,
                                         {topic, files_.keeps_order ? 0 : totals.bytes}));
@@ -147,10 +150,18 @@ Status FileLoad::run(log::Producer& producer, const std::string& /*topic*/) {
         topic, Target{std::move(backfill),
                       std::make_unique<TopicRecords>(topic, topics_.inputs.at(topic), serdes_)});
   }
+  std::optional<FileProgress> progress;
+  if (files_.speed == 0) {  // otherwise the application may have the status line
+    progress.emplace(program_, options_.common);
+  }
   Status sent = input_.drain([&](const SortedInput::Record& record) {
+    if (written_ % 1024 == 0 && progress.has_value()) {
+      progress->set("loaded", written_, total);
+    }
     return send(producer, targets.at(record.topic), record);
   });
   WEIR_TRY(producer.flush());
+  progress.reset();
   if (order_.has_value()) {
     order_->finish();
   }

@@ -69,6 +69,20 @@ Status read_outputs(TransientRun& run, const TimeRange& times, OrderedRun& resul
   return {};
 }
 
+// Any earlier record can matter, and a late one can follow, so the range shortens nothing.
+Result<OrderedRun> run_traced(TransientRun& run, const Selection& selection) {
+  OrderedRun results{.selection = selection, .history = run.trial().history};
+  WEIR_TRY(run.start());
+  results.failure = run.finish();
+  if (results.failure.ok()) {
+    WEIR_TRY_ASSIGN(results.losses, run.stop());
+  }
+  if (Status closed = run.close_history(); !closed.ok()) {
+    return results.failure.ok() ? std::move(closed).error() : std::move(results.failure).error();
+  }
+  return results;
+}
+
 // Feeds a run in stages: to the start of the range, to its end, and as far as its results need.
 class SelectedRun {
  public:
@@ -237,12 +251,13 @@ Status check_selection(const Trial& trial, const Selection& selection) {
 }
 
 bool needs_time_cut(const Selection& selection) {
-  return selection.times.has_start() || selection.times.has_end();
+  return !selection.why.has_value() && (selection.times.has_start() || selection.times.has_end());
 }
 
 Result<OrderedRun> run_selection(TransientRun& run, const Selection& selection, HistoryLog* inputs,
                                  const cli::Notices& notices) {
-  return SelectedRun(run, selection, inputs, notices).run();
+  return selection.why.has_value() ? run_traced(run, selection)
+                                   : SelectedRun(run, selection, inputs, notices).run();
 }
 
 Result<FileRun> collect_run(OrderedRun run) {

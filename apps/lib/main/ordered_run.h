@@ -19,6 +19,7 @@ struct OrderedRun {
   RunLosses losses;
   Selection selection = {};
   Status failure = {};  // beyond the range, so the outputs may lack what later input adds to it
+  std::shared_ptr<KeyHistory> history = {};  // for Selection::why, instead of the outputs
 };
 
 // Whether it is a table without windows. The row of a window is complete only in the whole run.

@@ -59,6 +59,12 @@ Status OwnOptions::add_to(CLI::App& app) const {
     if (std::ranges::count(options_, option.name, &Option::name) > 1) {
       return wrong_declaration(option.name, "more than once; keep the value of the first call");
     }
+    // Programs could have these names before run_main had them.
+    if (option.name == "version") {
+      app.set_version_flag();
+    } else if (option.name == "why") {
+      app.remove_option(app.get_option(flag));
+    }
     if (app.get_option_no_throw(flag) != nullptr) {
       return wrong_declaration(option.name, "which run_main has itself; choose another name");
     }
@@ -71,7 +77,7 @@ Status OwnOptions::add_to(CLI::App& app) const {
       added = app.add_option(flag, option.help)->type_name(option.type);
       added->default_str(option.fallback);
     }
-    added->group("Options of this program");
+    added->group(std::string(kOwnOptionsGroup));
   }
   return refusal_;
 }

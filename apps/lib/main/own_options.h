@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace CLI {
@@ -11,6 +12,8 @@ class App;
 }
 
 namespace weir::main_program {
+
+inline constexpr std::string_view kOwnOptionsGroup = "Options of this program";
 
 // The options that a program declares. It needs each value at once, before the command line can be
 // parsed as a whole, so they are looked up first and confirmed afterwards.

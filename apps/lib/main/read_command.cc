@@ -36,8 +36,11 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
   }
   WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
                   Scratch::create({program, !topics.outputs.empty()}));
+  std::optional<FileProgress> progress(std::in_place, program, options.common);
   WEIR_TRY_ASSIGN(OrderedRun run,
-                  run_files_in(scratch->path(), topology, sources, settings, selection, notices));
+                  run_files_in(scratch->path(), topology, sources, settings, selection,
+                               {notices, progress->is_shown() ? &*progress : nullptr}));
+  progress.reset();
   scratch.reset();
   return ResultPrinter(program, settings, options.common, files).print(run, topology);
 }

@@ -46,7 +46,7 @@ Result<std::unique_ptr<Replay>> Replay::prepare(const std::string& directory,
   }
   options.schema_registry = make_trial_registry(std::move(options.schema_registry));
   WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, internal::with_replayed_lanes(topology),
-                                              std::move(options)));
+                                              std::move(options), request.selection));
   WEIR_TRY(check_selection(trial, request.selection));
   return std::unique_ptr<Replay>(new Replay(std::move(trial), std::move(plan), std::move(request)));
 }
@@ -92,7 +92,8 @@ Trial Replay::direct_trial() const {
 Status Replay::skip_unneeded_input(Backend& stored) {
   const Timestamp from = request_.selection.times.from;
   const std::int64_t lookback_ms = plan_.lookback_ms.value_or(INT64_MAX);
-  if (from <= lookback_ms || !request_.selection.store.empty()) {
+  if (from <= lookback_ms || !request_.selection.store.empty() ||
+      request_.selection.why.has_value()) {
     return {};
   }
   for (const auto& [partition, offsets] : history_->stored_offsets()) {

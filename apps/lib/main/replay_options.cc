@@ -71,11 +71,16 @@ void add_replay_options(CLI::App& app, ReplayFlags& flags, cli::StreamOptions& o
                  "Print the rows of this store, as of --to-time, instead of the results")
       ->type_name("NAME")
       ->excludes("--from-time");
+  app.add_option("--why", flags.selection.why,
+                 "Print each change of this key's state and the record that caused it, instead of "
+                 "the results; with --replay or --read")
+      ->type_name("KEY")
+      ->excludes("--print-store");
   app.add_flag("--compare", flags.compares,
                "Print how the replay's results differ from the stored output topics, without those "
                "that the application still withholds; exit with 0 only if they do not")
       ->needs(replay)
-      ->excludes("--from-dir", "--print-store", "--allow-loss");
+      ->excludes("--from-dir", "--print-store", "--why", "--allow-loss");
   app.add_flag("--run-lanes", flags.runs_lanes,
                "Let a replay call the handlers of lanes, which may call other services")
       ->needs(replay);

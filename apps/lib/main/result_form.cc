@@ -1,11 +1,37 @@
 #include "apps/lib/main/result_form.h"
 
+#include "apps/lib/input/text/escape.h"
+#include "apps/lib/main/record_order.h"
+
 #include <weir/runtime/json_text.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace weir::main_program {
+
+void append_columns(std::string_view json, std::string& line) {
+  if (!json.starts_with('"') && !json.starts_with('[')) {
+    cli::append_escaped(json, line);
+    return;
+  }
+  if (json.starts_with('"') && json.ends_with('"') && json.find('\\') == std::string::npos) {
+    cli::append_escaped(json.substr(1, json.size() - 2), line);
+    return;
+  }
+  const std::size_t begin = line.size();
+  const auto add = [&line](std::string_view text) {
+    cli::append_escaped(text, line);
+    line += '\t';
+  };
+  std::ranges::for_each(plain_strings(json), add);
+  if (line.size() == begin) {
+    std::ranges::for_each(element_texts(json), add);
+  }
+  line.resize(std::max(begin + 1, line.size()) - 1);
+}
 
 ResultForm::ResultForm(const internal::OutputType& type, Style style)
     : keys_(type),

@@ -39,6 +39,9 @@ class ResultForm {
   std::optional<cli::ReadableJson> readable_values_;
 };
 
+// Appends JSON as escaped text. Strings have no quotes, and the elements of an array are columns.
+void append_columns(std::string_view json, std::string& line);
+
 // By topic or store.
 using ResultForms = std::map<std::string, ResultForm>;
 

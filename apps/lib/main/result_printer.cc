@@ -6,6 +6,7 @@
 #include "apps/lib/main/csv_results.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/record_order.h"
+#include "apps/lib/main/why_lines.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/state/schemas/compiled_schema.h>
@@ -21,28 +22,6 @@
 namespace weir::main_program {
 namespace {
 
-// Strings have no quotes, and the elements of an array are columns.
-void append_columns(std::string_view json, std::string& line) {
-  if (!json.starts_with('"') && !json.starts_with('[')) {
-    cli::append_escaped(json, line);
-    return;
-  }
-  if (json.starts_with('"') && json.ends_with('"') && json.find('\\') == std::string::npos) {
-    cli::append_escaped(json.substr(1, json.size() - 2), line);
-    return;
-  }
-  const std::size_t begin = line.size();
-  const auto add = [&line](std::string_view text) {
-    cli::append_escaped(text, line);
-    line += '\t';
-  };
-  std::ranges::for_each(plain_strings(json), add);
-  if (line.size() == begin) {
-    std::ranges::for_each(element_texts(json), add);
-  }
-  line.resize(std::max(begin + 1, line.size()) - 1);
-}
-
 // Neither JSON nor a table would escape a character of it.
 bool is_plain_key(const ResultForm& form, NullableBytes key) {
   const auto is_special = [](auto byte) {
@@ -53,14 +32,56 @@ bool is_plain_key(const ResultForm& form, NullableBytes key) {
          cli::find_byte(text, text.data(), is_special) == text.data() + text.size();
 }
 
+std::size_t columns_in(std::string_view json) {
+  std::string text;
+  append_columns(json, text);
+  return static_cast<std::size_t>(std::ranges::count(text, '\t')) + 1;
+}
+
+// "KEY", or "KEY 1" and "KEY 2".
+void add_headings(const char* name, std::size_t count, cli::Columns::Row& heading) {
+  for (std::size_t i = 1; i <= count; ++i) {
+    heading.push_back(count == 1 ? name : fmt::format("{} {}", name, i));
+  }
+}
+
+void add_key_headings(const ResultForm& form, NullableBytes key, cli::Columns::Row& heading) {
+  const bool has_window = form.keys().split(key.view_or_empty()).has_value();
+  const std::size_t times = form.keys().has_sessions() ? 2 : 1;
+  add_headings("KEY", columns_in(form.key_json(key)) - (has_window ? times : 0), heading);
+  if (has_window) {
+    heading.emplace_back("WINDOW START");
+    heading.insert(heading.end(), times - 1, "WINDOW END");
+  }
+}
+
+cli::Columns::Row difference_heading(const internal::UserTopic& topic, const ResultForm& form,
+                                     const Difference& difference, bool names_topic) {
+  const std::optional<std::string> key =
+      difference.replayed.value_or(difference.stored.value_or(FileRun::Output())).key;
+  cli::Columns::Row heading{"DIFFERENCE"};
+  add_headings("TOPIC", names_topic ? 1 : 0, heading);
+  add_key_headings(form, key.has_value() ? NullableBytes(*key) : NullableBytes(), heading);
+  add_headings("TIME", topic.is_table ? 0 : 1, heading);
+  heading.insert(heading.end(), {"STORED", "REPLAYED"});
+  return heading;
+}
+
 Status print_results(OrderedRun& run, const ResultForms& forms, cli::Format format) {
   cli::Output out;
   const auto column =
       run.outputs.size() > 1 ? ResultLines::Name::kColumn : ResultLines::Name::kOmitted;
+  const bool has_tables = format == cli::Format::kText && cli::stdout_is_terminal();
+  std::string_view gap;
   for (auto& [name, output] : run.outputs) {
     ResultLines lines(name, forms.at(name), format, column);
+    std::optional<cli::LineTable> table;
     WEIR_TRY(output.drain([&](const RecordView& record) {
-      out.write(lines.of(record));
+      if (has_tables && !table.has_value()) {
+        out.write(std::exchange(gap, "\n"));
+        table.emplace(out, lines.heading(record));
+      }
+      has_tables ? table->add(lines.of(record)) : out.write(lines.of(record));
       return !out.broken();
     }));
   }
@@ -110,6 +131,23 @@ std::string difference_line(const std::string& name, const internal::UserTopic& 
   return fmt::format("{}\t{}\t{}{}\t{}", kind, columns, topic.is_table ? "" : time + "\t",
                      cli::escaped(value_of(difference.stored, "-")),
                      cli::escaped(value_of(difference.replayed, "-")));
+}
+
+Result<ComparisonCounts> print_differences(ReplayComparison& comparison, const ResultForms& forms,
+                                           cli::Format format) {
+  cli::Output out;
+  std::optional<cli::LineTable> table;
+  std::string shown;  // its topic
+  const bool names_topic = comparison.outputs.size() > 1;
+  return comparison.drain([&](const std::string& name, const Difference& difference) {
+    const internal::UserTopic& topic = comparison.outputs.at(name).records.topic();
+    const ResultForm& form = forms.at(name);
+    const std::string line = difference_line(name, topic, form, difference, format, names_topic);
+    if (format == cli::Format::kText && std::exchange(shown, name) != name) {
+      table.emplace(out, difference_heading(topic, form, difference, names_topic));
+    }
+    table.has_value() ? table->add(line + "\n") : out.line(line);
+  });
 }
 
 // As it was understood, which reveals a number that was taken for milliseconds.
@@ -166,6 +204,14 @@ const std::string& ResultLines::of(const RecordView& record) {
   return line_ += '\n';
 }
 
+cli::Columns::Row ResultLines::heading(const RecordView& record) const {
+  cli::Columns::Row heading;
+  add_headings("TOPIC", start_ > 0 ? 1 : 0, heading);
+  add_key_headings(form_, record.key, heading);
+  add_headings("VALUE", columns_in(form_.value_json(record.value)), heading);
+  return heading;
+}
+
 ResultPrinter::ResultPrinter(std::string program, const AppOptions& settings,
                              const cli::CommonOptions& common, const FileOptions& files)
     : program_(std::move(program)), settings_(settings), common_(common), files_(files) {
@@ -210,6 +256,9 @@ Result<bool> ResultPrinter::report_losses(RunLosses& losses, bool accepts_all) c
     report(fmt::format("dropped {} with reason {}", cli::count_with_noun(count, "record"), reason),
            reason, remedy_for_loss(reason));
   }
+  for (const GraceAdvice& advice : losses.grace_advice) {
+    cli::say("{}: {}\n", program_, grace_advice_text(advice));
+  }
   for (const auto& [store, count] : losses.unfired_timers) {
     report(fmt::format("{} of '{}' did not fire", cli::count_with_noun(count, "timer"), store),
            "timers", "the end of the input fires only event-time timers that were set before it");
@@ -240,8 +289,33 @@ ResultForm ResultPrinter::form_of(const std::string& name, const internal::UserT
   return {type, ResultForm::Style::kReadable};
 }
 
+// The changes before a failure may explain it.
+Result<int> ResultPrinter::print_why(OrderedRun& run, const Topology& topology) const {
+  const auto style =
+      files_.prints_readably ? ResultForm::Style::kReadable : ResultForm::Style::kStored;
+  WEIR_TRY_ASSIGN(const std::uint64_t printed,
+                  print_history(*run.history, topology, common_.format, style));
+  WEIR_TRY(Status(run.failure));
+  const std::string key = cli::escaped(*run.selection.why);
+  const bool has_occurred = run.history->has_occurred();
+  if (!has_occurred) {
+    cli::say(
+        "{}: no stored row has the key '{}', and no record with it was dropped; spell it as the "
+        "results print it, without a window\n",
+        program_, key);
+  } else if (printed == 0) {
+    cli::say("{}: warning: the key '{}' has no changes{}\n", program_, key,
+             range_text(run.selection.times));
+  }
+  WEIR_TRY_ASSIGN(const bool has_loss, report_losses(run.losses, false));
+  return has_loss || !has_occurred ? cli::kRuntimeFailure : cli::kOk;
+}
+
 Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) const {
   begin_printing();
+  if (run.history != nullptr) {
+    return print_why(run, topology);
+  }
   ResultForms forms;
   for (const auto& [name, output] : run.outputs) {
     forms.emplace(name, form_of(name, output.topic(), topology, run.selection));
@@ -264,14 +338,8 @@ Result<int> ResultPrinter::print(ReplayComparison& comparison, const Topology& t
   for (const auto& [name, output] : comparison.outputs) {
     forms.emplace(name, form_of(name, output.records.topic(), topology, {}));
   }
-  cli::Output out;
-  WEIR_TRY_ASSIGN(
-      const ComparisonCounts counts,
-      comparison.drain([&](const std::string& name, const Difference& difference) {
-        out.line(difference_line(name, comparison.outputs.at(name).records.topic(), forms.at(name),
-                                 difference, common_.format, comparison.outputs.size() > 1));
-      }));
-  out.flush();
+  WEIR_TRY_ASSIGN(const ComparisonCounts counts,
+                  print_differences(comparison, forms, common_.format));
   WEIR_TRY(report_losses(comparison.losses, true).status());
   if (!common_.quiet) {
     cli::say("{}: {}\n", program_, summary_of(counts));

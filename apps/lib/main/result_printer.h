@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/cli/columns.h"
 #include "apps/lib/main/file_options.h"
 #include "apps/lib/main/ordered_run.h"
 #include "apps/lib/main/replay_comparison.h"
@@ -20,6 +21,8 @@ class ResultLines {
 
   // With its line feed. Valid until the next call.
   const std::string& of(const RecordView& record);
+  // The names of the columns of that record's text.
+  cli::Columns::Row heading(const RecordView& record) const;
 
  private:
   ResultForm form_;
@@ -47,6 +50,7 @@ class ResultPrinter {
   Result<bool> report_losses(RunLosses& losses, bool accepts_all) const;
 
  private:
+  Result<int> print_why(OrderedRun& run, const Topology& topology) const;
   ResultForm form_of(const std::string& name, const internal::UserTopic& output,
                      const Topology& topology, const Selection& selection) const;
   std::string_view remedy_for_loss(const std::string& reason) const;

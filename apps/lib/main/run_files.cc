@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <functional>
 
 namespace weir {
@@ -36,26 +37,21 @@ std::int64_t row_in_header(const RecordView& record) {
 
 class FileJob {
  public:
-  FileJob(FilePlan plan, cli::Notices& notices)
+  FileJob(FilePlan plan, cli::Notices& notices, FileProgress* progress)
       : trial_(std::move(plan.trial)),
         partitioning_{std::move(plan.input.key_of), plan.input.partitions},
         notices_(notices),
+        progress_(progress),
         input_(trial_.topics, trial_.options, {first_time_, 1}, notices, partitioning_) {}
 
   Result<OrderedRun> run(const std::vector<InputSource>& sources, const Selection& selection) {
     WEIR_TRY(check_selection(trial_, selection));
     WEIR_TRY(check_times_exist(selection.times));
     divide_inputs();
-    WEIR_TRY(input_.read(sources));
+    WEIR_TRY(input_.read(sources, progress_));
     WEIR_TRY(load(partition_count(has_keys())));
     Result<OrderedRun> results = process(trial_, selection);
-    if (!results.ok()) {
-      return locate(std::move(results).error());
-    }
-    if (!results->failure.ok()) {
-      results->failure = locate(std::move(results->failure).error());
-    }
-    if (input_.skipped() > 0) {
+    if (results.ok() && input_.skipped() > 0) {
       results->losses.dropped["deserialization"] += input_.skipped();
     }
     return results;
@@ -159,9 +155,18 @@ class FileJob {
           history, HistoryLog::open(log_, stored_inputs(topics_), HistoryLog::Extent::kComplete));
       WEIR_TRY_ASSIGN(cut_log, log::overlay_topics(*history, log_));
     }
-    TransientRun run(std::move(trial), cut_log != nullptr ? *cut_log : log_, log_,
-                     {std::bind_front(&FileJob::trace, this), {}, has_own_schema_ids()});
-    return run_selection(run, selection, history.get(), notices_);
+    TransientRun run(
+        std::move(trial), cut_log != nullptr ? *cut_log : log_, log_,
+        {std::bind_front(&FileJob::trace, this), std::bind_front(&FileJob::show_progress, this),
+         has_own_schema_ids(), std::bind_front(&FileJob::origin_of, this)});
+    Result<OrderedRun> results = run_selection(run, selection, history.get(), notices_);
+    if (!results.ok()) {
+      return locate(run, std::move(results).error());
+    }
+    if (!results->failure.ok()) {
+      results->failure = locate(run, std::move(results->failure).error());
+    }
+    return results;
   }
 
   // A letter has its record's event time, and a repartition topic has been purged.
@@ -186,31 +191,52 @@ class FileJob {
     return is_row ? record.timestamp - first_time_ : row_in_header(record);
   }
 
-  // Adds the file and line of the record that an error of a task or of lanes names.
-  Error locate(Error error) {
-    const std::string message = error.message();
-    const std::vector<TopicDescription> topics = log_.admin().list_topics().value();
-    for (const TopicDescription& topic : topics) {
-      for (std::int32_t i = 0; i < topic.partitions; ++i) {
-        const TopicPartition partition{topic.name, PartitionId(i)};
-        const std::string place = fmt::format(" at {} offset ", partition.to_string());
-        const std::size_t found = message.find(place);
-        const Result<std::int64_t> row =
-            found == std::string::npos
-                ? kUnknownRow
-                : row_at(partition, leading_number(message.substr(found + place.size())));
-        if (row.ok() && !input_.origin_of(*row).empty()) {
-          return std::move(error).with_context(input_.origin_of(*row));
-        }
+  std::string origin_of(const RecordView& record) const {
+    const std::int64_t row = record.timestamp - first_time_;
+    const std::string origin = input_.origin_of(row);
+    return origin.empty() ? fmt::format("row {}", row + 1) : origin;
+  }
+
+  // Adds the file and line of the record that has caused the error.
+  Error locate(const TransientRun& run, Error error) {
+    const std::optional<RecordPlace> record = run.record_of(error);
+    const Result<std::int64_t> row =
+        record.has_value() ? row_at(record->partition, record->offset.value()) : kUnknownRow;
+    const std::string origin = row.ok() ? input_.origin_of(*row) : "";
+    return origin.empty() ? error : std::move(error).with_context(origin);
+  }
+
+  // The positions are sampled, so they are more recent than the commits.
+  void show_progress(const App& app) {
+    const MonotonicTime now = system_clock().monotonic();
+    if (progress_ == nullptr || now < next_progress_) {
+      return;
+    }
+    next_progress_ = now + std::chrono::milliseconds(300);
+    std::map<TopicPartition, Offset> positions = app.committed_offsets();
+    for (const TaskSnapshot& task : app.snapshot().tasks) {
+      for (const InputSnapshot& input : task.inputs) {
+        positions[input.partition] = input.position;
       }
     }
-    return error;
+    std::int64_t done = 0;
+    std::int64_t total = 0;
+    for (const auto& [partition, records] : loaded_) {
+      if (!topics_.inputs.at(partition.topic).is_global) {
+        done += std::clamp<std::int64_t>(positions[partition].value(), 0, records);
+        total += records;
+      }
+    }
+    progress_->set("processed", static_cast<std::uint64_t>(done),
+                   static_cast<std::uint64_t>(total));
   }
 
   const Trial trial_;
   const Partitioning partitioning_;
   const internal::UserTopics& topics_ = trial_.topics;
   const cli::Notices& notices_;
+  FileProgress* const progress_;  // may be null
+  MonotonicTime next_progress_ = system_clock().monotonic() + std::chrono::milliseconds(300);
   TransientLog log_;
   // A millisecond for each record, so that a billion records are still in the past.
   const Timestamp first_time_ = system_clock().now() - 1'000'000'000;
@@ -222,11 +248,11 @@ class FileJob {
 
 Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,
                                 const std::vector<InputSource>& sources, AppOptions options,
-                                const Selection& selection, cli::Notices& notices) {
+                                const Selection& selection, const FileReports& reports) {
   const MemoryBudget::Limit memory_limit(options.memory_max_bytes);
   WEIR_TRY_ASSIGN(FilePlan plan,
                   plan_files(directory, topology, sources, std::move(options), selection));
-  return FileJob(std::move(plan), notices).run(sources, selection);
+  return FileJob(std::move(plan), reports.notices, reports.progress).run(sources, selection);
 }
 
 }  // namespace main_program
@@ -247,7 +273,7 @@ Result<FileRun> run_files(const Topology& topology, const std::vector<FileInput>
   WEIR_TRY_ASSIGN(const std::string path, directory.create("weir-files"));
   WEIR_TRY_ASSIGN(
       main_program::OrderedRun run,
-      main_program::run_files_in(path, topology, sources, std::move(options), {}, notices));
+      main_program::run_files_in(path, topology, sources, std::move(options), {}, {notices}));
   return main_program::collect_run(std::move(run));
 }
 

@@ -8,9 +8,15 @@
 
 namespace weir::main_program {
 
+// What a run says while it lasts.
+struct FileReports {
+  cli::Notices& notices;
+  FileProgress* progress = nullptr;
+};
+
 // weir::run_files() with its log and state in `directory`.
 Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,
                                 const std::vector<InputSource>& sources, AppOptions options,
-                                const Selection& selection, cli::Notices& notices);
+                                const Selection& selection, const FileReports& reports);
 
 }  // namespace weir::main_program

@@ -6,6 +6,7 @@
 #include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/follow_command.h"
 #include "apps/lib/main/follow_service.h"
+#include "apps/lib/main/help_text.h"
 #include "apps/lib/main/job_runner.h"
 #include "apps/lib/main/load_command.h"
 #include "apps/lib/main/program_end.h"
@@ -225,6 +226,9 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
   cli::StreamOptions& options = line.options;
   CLI::App app("Runs a Weir pipeline on a data directory, a cluster or files", program.name);
   add_options(app, line, program, parts.jobs);
+  app.set_version_flag("--version", program.name + " (Weir " WEIR_VERSION ")",
+                       "Print the version of Weir and exit");
+  set_help_text(app, given);
   if (const Status added = parts.options.add_to(app); !added.ok()) {
     return cli::report(program.name.c_str(), added.error());
   }

@@ -3,6 +3,7 @@
 #include <weir/runtime/types.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace weir::main_program {
@@ -20,7 +21,8 @@ struct TimeRange {
 // What a run on files or a replay shows.
 struct Selection {
   TimeRange times = {};
-  std::string store = {};  // if not empty, its rows replace the results
+  std::string store = {};               // if not empty, its rows replace the results
+  std::optional<std::string> why = {};  // the changes of this key replace them
 };
 
 }  // namespace weir::main_program

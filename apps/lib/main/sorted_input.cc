@@ -61,13 +61,13 @@ Status SortedInput::check_source(const InputSource& source) const {
   return cli::check_format(file.format);
 }
 
-Status SortedInput::read(const std::vector<InputSource>& sources) {
+Status SortedInput::read(const std::vector<InputSource>& sources, FileProgress* progress) {
   for (const InputSource& source : sources) {
     WEIR_TRY(check_source(source));
   }
   std::map<std::string, const FileFormat*> formats;
   for (const InputSource& source : sources) {
-    WEIR_TRY(read_source(source));
+    WEIR_TRY(read_source(source, progress));
     formats[source.file.topic] = &source.file.format;
   }
   for (const auto& [topic, format] : formats) {
@@ -84,7 +84,7 @@ Status SortedInput::read(const std::vector<InputSource>& sources) {
   return {};
 }
 
-Status SortedInput::read_source(const InputSource& source) {
+Status SortedInput::read_source(const InputSource& source, FileProgress* progress) {
   const auto& [name, topic] = *topics_.inputs.find(source.file.topic);
   const auto divided = divided_.find(name);
   const Target target{
@@ -96,6 +96,9 @@ Status SortedInput::read_source(const InputSource& source) {
   const cli::RecordType type = decoder.record_type();
   const cli::Decoding decoding = decoder.decoding([&](std::span<InputLine> lines) -> Status {
     target.totals.lines += lines.size();
+    if (progress != nullptr) {
+      progress->set("read", static_cast<std::uint64_t>(count_) + lines.size());
+    }
     for (InputLine& line : lines) {
       if (Status added = add(target, decoder, line); !added.ok()) {
         const Errc code = added.error().code();

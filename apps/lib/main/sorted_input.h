@@ -2,6 +2,7 @@
 
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/notices.h"
+#include "apps/lib/main/file_progress.h"
 #include "apps/lib/main/row_decoder.h"
 #include "apps/lib/main/sorting_spool.h"
 
@@ -52,7 +53,7 @@ class SortedInput {
   void divide(const std::string& topic, std::int32_t partitions);
   // Errors: kInvalidArgument (a topic or an option), kInvalidRecord with the file and the line,
   // unless the error policies skip such records, kNotFound, kIo.
-  Status read(const std::vector<InputSource>& sources);
+  Status read(const std::vector<InputSource>& sources, FileProgress* progress = nullptr);
   using Visitor = std::function<Status(const Record&)>;
   // Instead of read(): visits each record of an open file as soon as its line is complete. Lines
   // for which `wants` returns false are ignored. Errors: as read(), and those of the functions.
@@ -97,7 +98,7 @@ class SortedInput {
     bool keeps_order = false;
   };
 
-  Status read_source(const InputSource& source);
+  Status read_source(const InputSource& source, FileProgress* progress);
   Status check(const Target& target, RowDecoder& decoder, InputLine& line, Timestamp timestamp);
   Status add(const Target& target, RowDecoder& decoder, InputLine& line);
   Status skip(const Error& problem, std::uint64_t line);

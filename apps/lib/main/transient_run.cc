@@ -37,7 +37,7 @@ const char* reason_of_lanes(const internal::UserTopics& topics) {
 }  // namespace
 
 Result<Trial> Trial::prepare(const std::string& directory, const Topology& topology,
-                             AppOptions options) {
+                             AppOptions options, const Selection& selection) {
   options.application_id = options.application_id.empty() ? "files" : options.application_id;
   options.state_dir = directory + "/state";
   options.manual_stepping = false;
@@ -65,15 +65,21 @@ Result<Trial> Trial::prepare(const std::string& directory, const Topology& topol
   if (topics.has_stores && options.timestamp_after_max_ms < 0) {
     options.timestamp_after_max_ms = 3'600'000;
   }
-  return Trial{std::move(adapted), std::move(options), std::move(topics)};
+  if (!selection.why.has_value()) {
+    return Trial{std::move(adapted), std::move(options), std::move(topics)};
+  }
+  const auto history = std::make_shared<KeyHistory>(*selection.why, selection.times);
+  return Trial{internal::with_key_tracer(adapted, history),
+               internal::traced_options(std::move(options)), std::move(topics), history};
 }
 
 TransientRun::TransientRun(Trial trial, Backend& log, TransientLog& own, Hooks hooks)
     : trial_(std::move(trial)),
+      log_(log),
       own_(own),
       hooks_(std::move(hooks)),
       executor_(internal::make_checkpoint_executor(trial_.options)),
-      app_(trial_.topology, trial_.options, log,
+      app_(internal::with_observer(trial_.topology, notes_), trial_.options, log,
            {.clock = system_clock(),
             .files = unsynced_files(),
             .executor = *executor_,
@@ -135,13 +141,17 @@ Result<RunLosses> TransientRun::stop() {
   return losses;
 }
 
+Status TransientRun::close_history() {
+  CauseRecords records(log_, trial_.topics, trial_.serdes(), hooks_.origin);
+  return trial_.history->close(std::bind_front(&CauseRecords::find, &records));
+}
+
 void TransientRun::count_drops(RunLosses& losses) {
+  losses.dropped = notes_->drops();
+  losses.grace_advice = notes_->grace_advice();
   for (const MetricSample& sample : app_.metrics().read()) {
     const auto count = [&sample] { return static_cast<std::uint64_t>(sample.value); };
-    if (sample.name == "weir_task_dropped_records_by_reason_total" && sample.value > 0) {
-      const std::string labels = sample.labels.substr(0, sample.labels.rfind('"'));
-      losses.dropped[labels.substr(labels.rfind('"') + 1)] += count();
-    } else if (sample.name == "weir_lanes_dropped_records_total" && sample.value > 0) {
+    if (sample.name == "weir_lanes_dropped_records_total" && sample.value > 0) {
       losses.dropped[reason_of_lanes(trial_.topics)] += count();
     } else if (sample.name == "weir_task_join_misses_total") {
       losses.join_misses += count();

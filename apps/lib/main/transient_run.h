@@ -1,6 +1,8 @@
 #pragma once
 
+#include "apps/lib/main/cause_records.h"
 #include "apps/lib/main/file_letters.h"
+#include "apps/lib/main/run_notes.h"
 #include "apps/lib/main/transient_log.h"
 
 #include <weir/operators/app.h>
@@ -20,6 +22,7 @@ namespace weir::main_program {
 // What a run has not turned into results.
 struct RunLosses {
   std::map<std::string, std::uint64_t> dropped;  // by reason
+  std::vector<GraceAdvice> grace_advice;
   std::map<std::string, std::uint64_t> unfired_timers;
   std::uint64_t join_misses = 0;
   std::vector<std::string> joins;  // those that can have missed; tasks do not count by join
@@ -30,13 +33,14 @@ struct RunLosses {
 struct Trial {
   // Its state is in `directory`. Errors: the topology's.
   static Result<Trial> prepare(const std::string& directory, const Topology& topology,
-                               AppOptions options);
+                               AppOptions options, const Selection& selection);
 
   SerdeEnvironment serdes() const { return {options.schema_registry, options.serde_settings}; }
 
   Topology topology;
   AppOptions options;
-  internal::UserTopics topics;  // the outputs include the dead-letter topic
+  internal::UserTopics topics;               // the outputs include the dead-letter topic
+  std::shared_ptr<KeyHistory> history = {};  // of the topology; null without Selection::why
 };
 
 // Runs a Trial as an application whose own topics are in a TransientLog.
@@ -49,6 +53,7 @@ class TransientRun {
     std::function<Result<std::pair<std::int64_t, std::string>>(const StoredDeadLetter&)> trace;
     std::function<void(const App&)> on_wait = {};
     bool removes_schema_ids = false;  // see PlainRecords
+    CauseRecords::Origin origin = {};
   };
   // `is_late`: the record was written after mark_outputs().
   using Visitor = std::function<Status(const RecordView&, bool is_late)>;
@@ -68,6 +73,11 @@ class TransientRun {
   Status finish();
   Status mark_outputs();
   Result<RunLosses> stop();
+  // See KeyHistory::close(). Requires: the trial has one.
+  Status close_history();
+  std::optional<RecordPlace> record_of(const Error& failure) const {
+    return notes_->record_of(failure);
+  }
 
   // Those of the topology, and those that it has chosen by record.
   std::map<std::string, internal::UserTopic> outputs() const;
@@ -85,8 +95,10 @@ class TransientRun {
   Status collect_dead_letters(RunLosses& losses);
 
   const Trial trial_;
+  Backend& log_;
   TransientLog& own_;
   const Hooks hooks_;
+  const std::shared_ptr<RunNotes> notes_ = std::make_shared<RunNotes>();  // the plan has it too
   const std::unique_ptr<Executor> executor_;
   App app_;
   std::map<TopicPartition, Offset> marked_ends_;  // of the outputs
