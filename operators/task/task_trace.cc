@@ -3,6 +3,7 @@
 #include "operators/task/byte_fields.h"
 #include "operators/task/trace_cause.h"
 
+#include <weir/operators/internal/collection_rows.h>
 #include <weir/operators/internal/row_states.h>
 #include <weir/state/headers_value.h>
 #include <weir/state/row_key.h>
@@ -17,8 +18,13 @@ namespace {
 // Each record compares this many rows of a store at most, apart from those that it writes itself.
 constexpr std::size_t kWatchedRowsMax = 256;
 
-bool holds_column_states(const PlanStore& store) {
-  return store.name.ends_with(kRowStatesSuffix) && store.layout.value.starts_with("columns<");
+// Whether its rows only serve those of another store.
+bool is_companion(const Plan& plan, const PlanStore& store) {
+  const auto has_this_index = [&store](const PlanStore& other) {
+    return other.has_paired_keys && list_index_name(other.name) == store.name;
+  };
+  return (store.name.ends_with(kRowStatesSuffix) && store.layout.value.starts_with("columns<")) ||
+         std::ranges::any_of(plan.stores, has_this_index);
 }
 
 TracedRows traced_rows_of(const PlanStore& store) {
@@ -57,7 +63,7 @@ TaskTrace::TaskTrace(const TaskPlace& place, KeyTracer& tracer,
   const std::vector<PlanStore> planned = plan_.all_stores();
   for (const state::KeyValueStore* store : stores) {
     const auto found = std::ranges::find(planned, store->options().name, &PlanStore::name);
-    if (found == planned.end() || found->is_buffer || holds_column_states(*found) ||
+    if (found == planned.end() || found->is_buffer || is_companion(plan_, *found) ||
         (found->is_broadcast && place.partition != PartitionId(0))) {
       continue;
     }

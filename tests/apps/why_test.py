@@ -55,7 +55,8 @@ class Changes(WhyCase):
         self.run_program("fixed", "--load", path)
         expected = changes(rows, "shop 2", lambda index: f"sales:0@{index}")
         self.assertEqual(self.by_store("fixed", "--replay", "--why", "shop 2"), expected)
-        self.assertIn(f"shop 2\t{expected['totals'][-1][4]}", self.lines("fixed", "--replay", "--print-store", "totals"))
+        self.assertIn(f"shop 2\t{expected['totals'][-1][4]}",
+                      self.lines("fixed", "--replay", "--print-store", "totals"))
 
         start, end = iso(20_000), iso(30_000)
         self.assertEqual(self.by_store("fixed", "--replay", "--why", "shop 2", "--from-time", start, "--to-time", end),
@@ -80,6 +81,14 @@ class Changes(WhyCase):
         self.assertEqual([line[1:] for line in self.why("bookings", "--read", path, "--key", "user", "--why", "ann")],
                          [["trips", "-", "-", '"Rome"', f"{path}:1", compact(rows[0])],
                           ["trips", "-", '"Rome"', '"Bern"', f"{path}:4", compact(rows[3])]])
+
+    def test_collections_show_their_elements_and_a_broadcast_row_shows_once(self):
+        payments = self.write([{"card": "c", "amount": 2, "at": iso(at)} for at in (0, 200_000)])
+        rules = self.write([{"name": "c", "limit": 9, "minutes": 1, "at": iso(1)}], "rules.jsonl")
+        lines = self.why("fraud_rules", "--read", f"payments={payments}", "--read", f"rules={rules}", "--why", "c")
+        self.assertEqual([(line[1], line[3] != "-", line[4] != "-", line[5]) for line in lines],
+                         [("history", False, True, f"{payments}:1"), ("rules", False, True, f"{rules}:1"),
+                          ("history", False, True, f"{payments}:2"), ("history", True, False, f"{payments}:2")])
 
     def test_a_dropped_record_has_a_line(self):
         rows = [{"shop": "a", "cents": 1, "at": iso(at)} for at in (0, 9000, 60)]
@@ -113,7 +122,8 @@ class Mistakes(WhyCase):
         self.assertIn("has no changes before", self.stderr)
 
     def test_other_modes_are_refused(self):
-        for arguments in (), ("--replay", "--compare"), ("--replay", "--print-store", "totals"), ("--replay", "-o", "csv"):
+        for arguments in ((), ("--replay", "--compare"), ("--replay", "--print-store", "totals"),
+                          ("--replay", "-o", "csv")):
             self.assert_fails(2, "--why", program="fixed", arguments=("--why", "a", *arguments))
 
     def test_a_program_keeps_its_own_option_of_that_name(self):
@@ -132,7 +142,8 @@ class GraceAdvice(WhyCase):
         self.run_program("fixed", "--read", self.write(rows), "--as-written", code=1)
         self.assertIn("dropped 200 records with reason late", self.stderr)
         most, unit, every, every_unit = re.search(
-            r"a grace period of (\d+) (\w+) would have kept 99% of the 200 late records of 'hours', and (\d+) (\w+) all",
+            r"a grace period of (\d+) (\w+) would have kept 99% of the 200 late records of 'hours', "
+            r"and (\d+) (\w+) all",
             self.stderr).groups()
         for advice, need in (int(most) * UNITS_MS[unit], needs[197]), (int(every) * UNITS_MS[every_unit], needs[-1]):
             self.assertTrue(1000 * need < advice <= 1100 * need, (advice, need))
