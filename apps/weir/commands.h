@@ -183,8 +183,9 @@ struct DlqOptions {
   std::string topic;  // of dead letters
   std::optional<std::string> session;
   std::optional<std::string> reason;
-  std::int32_t partition = 0;      // show
-  std::int64_t offset = 0;         // show
+  std::optional<std::string> error;
+  std::optional<std::int32_t> partition;  // with `offset`, one record
+  std::optional<std::int64_t> offset;
   std::uint32_t redrives_max = 3;  // redrive
   bool execute = false;            // redrive
   bool first_only = false;         // discard

@@ -102,9 +102,19 @@ void define_app(CommandLine& line) {
 }
 
 void add_dlq_topic(CLI::App& command, DlqOptions& options) {
-  command.add_option("topic,--topic", options.topic, "Dead-letter topic")
-      ->type_name("TOPIC")
-      ->required();
+  command
+      .add_option("topic,--topic", options.topic, "Dead-letter topic; omit it to see the choices")
+      ->type_name("TOPIC");
+}
+
+// Returns --offset.
+CLI::Option* add_dlq_record(CLI::App& command, DlqOptions& options) {
+  CLI::Option* const partition =
+      command.add_option("--partition", options.partition, "Partition of the record");
+  CLI::Option* const offset = command.add_option("--offset", options.offset,
+                                                 "Offset of one record in the dead-letter topic");
+  partition->needs(offset);
+  return offset->needs(partition);
 }
 
 void add_dlq_selection(CLI::App& command, DlqOptions& options) {
@@ -112,6 +122,10 @@ void add_dlq_selection(CLI::App& command, DlqOptions& options) {
   command.add_option("--session", options.session, "Only records of this session");
   one_of(command.add_option("--reason", options.reason, "Only records with this reason"),
          {"permanent", "exhausted", "gap_timeout", "quarantined", "crash_loop"});
+  command
+      .add_option("--error", options.error,
+                  "Only records with this whole error message, or this error class")
+      ->type_name("TEXT");
 }
 
 void add_dlq_group(CLI::App& command, DlqOptions& options) {
@@ -141,14 +155,14 @@ void define_dlq(CommandLine& line) {
                 "Show the key, value and headers of one dead-letter record",
                 {"weir dlq show chat.dlq --partition 0 --offset 12"}},
                dlq_show);
-  show_command.add_option("--partition", shown.partition, "Partition of the record")->required();
-  show_command.add_option("--offset", shown.offset, "Offset of the record")->required();
+  add_dlq_record(show_command, shown)->required();
 
   auto [redrive_command, redriven] = line.add(
       dlq,
       {"redrive",
        "Resend dead-letter records to the group that failed, in session order",
-       {"weir dlq redrive chat.dlq", "weir dlq redrive chat.dlq --reason exhausted --execute"}},
+       {"weir dlq redrive chat.dlq", "weir dlq redrive chat.dlq --reason exhausted --execute",
+        "weir dlq redrive chat.dlq --partition 0 --offset 12 --execute"}},
       dlq_redrive);
   redrive_command
       .add_option("--max-redrives", redriven.redrives_max,
@@ -160,15 +174,18 @@ void define_dlq(CommandLine& line) {
   auto [discard_command, discarded] =
       line.add(dlq,
                {"discard",
-                "Give up the records of quarantined sessions and release the sessions",
+                "Give up selected records, or else all those of quarantined sessions",
                 {"weir dlq discard chat.dlq",
-                 "weir dlq discard chat.dlq --session 1-17 --first-only --execute"}},
+                 "weir dlq discard chat.dlq --session 1-17 --first-only --execute",
+                 "weir dlq discard chat.dlq --error 'no such city' --execute"}},
                dlq_discard);
-  add_dlq_topic(discard_command, discarded);
-  discard_command.add_option("--session", discarded.session, "Only this session");
+  add_dlq_selection(discard_command, discarded);
+  add_dlq_record(discard_command, discarded);
   CLI::Option* const first_only =
-      discard_command.add_flag("--first-only", discarded.first_only,
-                               "Give up only the record that failed, and run the later ones");
+      discard_command
+          .add_flag("--first-only", discarded.first_only,
+                    "Give up only the record that failed, and run the later ones")
+          ->excludes("--reason", "--error", "--offset");
   discard_command
       .add_flag("--unquarantined", discarded.unquarantined,
                 "Give up the dead letters outside a quarantine instead")
@@ -178,6 +195,7 @@ void define_dlq(CommandLine& line) {
   add_dlq_topic(show_command, shown);
   add_dlq_selection(list_command, listed);
   add_dlq_selection(redrive_command, redriven);
+  add_dlq_record(redrive_command, redriven);
   add_dlq_group(list_command, listed);
   add_dlq_target(redrive_command, redriven);
   add_dlq_target(discard_command, discarded);
@@ -215,7 +233,7 @@ void define_session(CommandLine& line) {
 
 void add_store_name(CLI::App& command, StateOptions& options) {
   add_application_id(command, options.application);
-  command.add_option("store", options.store, "Store name")->required();
+  command.add_option("store", options.store, "Store name");
   as_time(command.add_option("--from-time", options.from_time,
                              "Earliest window start, session end or version"));
   as_time(command.add_option("--to-time", options.to_time,
@@ -241,6 +259,7 @@ void define_state(CommandLine& line) {
       {"get", "Print the committed value of a key", {"weir state get word-count counts the"}},
       state_get);
   add_store_name(get_command, lookup);
+  get_command.get_option("store")->required();
   get_command.add_option("key", lookup.key, "Key, in the text form of the store's key type")
       ->required();
 

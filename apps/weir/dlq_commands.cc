@@ -2,16 +2,19 @@
 #include "apps/lib/cli/json_text.h"
 #include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/input/text/escape.h"
+#include "apps/lib/report/dead_letter_index.h"
 #include "apps/lib/report/dead_letters.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 
+#include <weir/log/internal/log_survey.h>
 #include <weir/operators/dead_letters.h>
 #include <weir/operators/internal/retired_letters.h>
 #include <weir/runtime/internal/job_record.h>
 #include <weir/runtime/internal/pause.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <chrono>
 #include <optional>
@@ -20,7 +23,54 @@ namespace weir::cli {
 namespace {
 
 DeadLetterFilter filter_of(const DlqOptions& options) {
-  return {.session = options.session, .reason = options.reason, .group = options.group};
+  DeadLetterFilter filter{options.session, options.reason, options.group, options.error};
+  if (options.partition && options.offset) {
+    filter.record = {PartitionId(*options.partition), Offset(*options.offset)};
+  }
+  return filter;
+}
+
+// A mistyped selection must not look like a finished job.
+Status check_selection(LogHandle& log, const DlqOptions& options) {
+  if (!options.error && !options.offset) {
+    return {};
+  }
+  bool is_found = false;
+  WEIR_TRY(read_dead_letters(log.backend(), options.topic, filter_of(options),
+                             [&](const StoredDeadLetter&) {
+                               is_found = true;
+                               return Status();
+                             }));
+  if (is_found) {
+    return {};
+  }
+  const std::string what = options.offset
+                               ? fmt::format("at offset {} in partition {}", *options.offset,
+                                             options.partition.value_or(0))
+                               : fmt::format("whose whole error message or class is '{}'",
+                                             escaped(options.error.value_or("")));
+  const bool has_others =
+      options.session || options.reason || options.group || (options.error && options.offset);
+  return Error(Errc::kNotFound,
+               fmt::format("{0} has no record {1}{2}; see weir dlq list {0}", options.topic, what,
+                           has_others ? " that matches the other options" : ""));
+}
+
+Error missing_topic(LogHandle& log) {
+  report::DeadLetterIndex index(log.backend(), nullptr);
+  const auto topics = index.topics({.wait_max = std::chrono::seconds(10)});
+  if (!topics.ok()) {
+    return {Errc::kInvalidArgument,
+            "name a dead-letter topic; they cannot be listed: " + topics.error().message()};
+  }
+  std::vector<std::string> choices;
+  for (const report::DeadLetterTopic& one : *topics) {
+    choices.push_back(fmt::format("{} ({}{} pending)", one.topic,
+                                  one.failure.ok() ? "" : "at least ", one.counts.pending));
+  }
+  return {Errc::kInvalidArgument,
+          fmt::format("name a dead-letter topic; there {}{}",
+                      choices.empty() ? "is none" : "are: ", fmt::join(choices, ", "))};
 }
 
 std::string printable(std::string_view bytes) {
@@ -39,15 +89,11 @@ std::string redriven_text(const StoredDeadLetter& letter) {
 }
 
 Status show(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
-  bool is_found = false;
+  WEIR_TRY(check_selection(log, options));
   Output out;
-  WEIR_TRY(read_dead_letters(
-      log.backend(), options.topic, {}, [&](const StoredDeadLetter& letter) -> Status {
-        if (letter.partition.partition.value() != options.partition ||
-            letter.record.offset.value() != options.offset) {
-          return {};
-        }
-        is_found = true;
+  return read_dead_letters(
+      log.backend(), options.topic, filter_of(options),
+      [&](const StoredDeadLetter& letter) -> Status {
         if (common.format == Format::kJson) {
           out.line(json_record(letter.partition, letter.record));
           return {};
@@ -63,13 +109,7 @@ Status show(LogHandle& log, const CommonOptions& common, const DlqOptions& optio
           out.line(fmt::format("header     {} = {}", printable(header.name), text(header.value)));
         }
         return {};
-      }));
-  if (!is_found) {
-    return Error(Errc::kNotFound,
-                 fmt::format("{} has no record at offset {} in partition {}; see weir dlq list {}",
-                             options.topic, options.offset, options.partition, options.topic));
-  }
-  return {};
+      });
 }
 
 Columns::Row letter_row(const StoredDeadLetter& letter) {
@@ -166,7 +206,17 @@ void report_unfinished(LogHandle& log, const CommonOptions& common,
   }
 }
 
+RedriveOptions redrive_options(const DlqOptions& options) {
+  return {.topic = options.topic,
+          .filter = filter_of(options),
+          .redrives_max = options.redrives_max,
+          .executes = options.execute,
+          .target = target_of(options),
+          .on_warning = say_redrive_warning};
+}
+
 Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
+  WEIR_TRY(check_selection(log, options));
   // Letters that went and are not yet noted as gone would go twice: it comes to its end.
   std::optional<StopSignal> signal;
   if (options.execute) {
@@ -175,12 +225,7 @@ Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& op
   }
   Output out;
   bool has_pipeline_records = false;
-  const RedriveOptions redriving{.topic = options.topic,
-                                 .filter = filter_of(options),
-                                 .redrives_max = options.redrives_max,
-                                 .executes = options.execute,
-                                 .target = target_of(options),
-                                 .on_warning = say_redrive_warning};
+  const RedriveOptions redriving = redrive_options(options);
   WEIR_TRY_ASSIGN(
       const RedriveResult result,
       redrive_dead_letters(
@@ -221,86 +266,94 @@ Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& op
   return {};
 }
 
-Status discard_unquarantined(LogHandle& log, const CommonOptions& common,
-                             const DlqOptions& options) {
+Result<DiscardResult> discard_unquarantined(LogHandle& log, const DlqOptions& options) {
   const internal::LetterTest is_chosen = internal::outside_quarantine(filter_of(options));
   WEIR_TRY_ASSIGN(const std::uint64_t count,
                   internal::count_pending_letters(log.backend(), options.topic, is_chosen));
   if (options.execute) {
     WEIR_TRY(internal::retire_dead_letters(log.backend(), options.topic, is_chosen));
   }
+  return DiscardResult{.records = count};
+}
+
+Result<DiscardResult> discard_sessions(LogHandle& log, const CommonOptions& common,
+                                       const DlqOptions& options) {
+  WEIR_TRY_ASSIGN(DiscardResult result,
+                  discard_quarantined(log.backend(), {.topic = options.topic,
+                                                      .session = options.session,
+                                                      .is_first_only = options.first_only,
+                                                      .executes = options.execute,
+                                                      .group = options.group,
+                                                      .target = target_of(options),
+                                                      .on_warning = say_redrive_warning}));
+  if (result.sessions == 0 && result.held == 0 && !common.quiet) {
+    say("{}: no quarantined session was found; --unquarantined gives up other dead letters\n",
+        kProgram);
+  }
+  return result;
+}
+
+Status discard(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
+  WEIR_TRY(check_selection(log, options));
+  const bool selects = options.reason || options.error || options.offset;
+  WEIR_TRY_ASSIGN(const DiscardResult result,
+                  options.unquarantined ? discard_unquarantined(log, options)
+                  : selects ? discard_dead_letters(log.backend(), redrive_options(options))
+                            : discard_sessions(log, common, options));
   Output out;
+  if (options.execute) {
+    report_unfinished(log, common, result.destinations);
+  }
+  for (const std::string& text : report::discard_obstacles(result)) {
+    say("{}: {}\n", kProgram, text);
+  }
   if (common.format == Format::kJson) {
-    out.line(report::json_text(report::discard_result_json(
-        {.topic = options.topic, .executes = options.execute}, {.records = count})));
+    report::Json json =
+        report::discard_result_json({.topic = options.topic, .executes = options.execute}, result);
+    if (selects) {
+      json["kept"] = report::wide(result.kept);
+    }
+    out.line(report::json_text(json));
     return {};
   }
-  out.line(fmt::format("{} {}", count_with_noun(count, "record"),
-                       options.execute ? "discarded" : "would be discarded"));
+  const std::string sessions = count_with_noun(result.sessions, "quarantined session");
+  const bool is_by_session = !selects && !options.unquarantined;
+  out.line(fmt::format("{}{} {}{}", count_with_noun(result.records, "record"),
+                       is_by_session ? " of " + sessions : "",
+                       options.execute ? "discarded" : "would be discarded",
+                       selects && result.sessions > 0 ? ", which releases " + sessions : ""));
   if (!options.execute) {
     out.line("Nothing was changed; add --execute to discard.");
   }
   return {};
 }
 
-Status discard(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
-  if (options.unquarantined) {
-    return discard_unquarantined(log, common, options);
-  }
-  const DiscardOptions discarding{.topic = options.topic,
-                                  .session = options.session,
-                                  .is_first_only = options.first_only,
-                                  .executes = options.execute,
-                                  .group = options.group,
-                                  .target = target_of(options),
-                                  .on_warning = say_redrive_warning};
-  WEIR_TRY_ASSIGN(const DiscardResult result, discard_quarantined(log.backend(), discarding));
-  Output out;
-  if (options.execute) {
-    report_unfinished(log, common, result.destinations);
-  }
-  if (result.sessions == 0 && result.held == 0 && !common.quiet) {
-    say("{}: no quarantined session was found; --unquarantined gives up other dead letters\n",
-        kProgram);
-  }
-  if (result.held > 0) {
-    say("{}: {} cannot be released, because the dead-letter topic lacks the record's key or "
-        "value\n",
-        kProgram, count_with_noun(result.held, "session"));
-  }
-  if (common.format == Format::kJson) {
-    out.line(report::json_text(report::discard_result_json(discarding, result)));
-    return {};
-  }
-  out.line(fmt::format("{} of {} {}", count_with_noun(result.records, "record"),
-                       count_with_noun(result.sessions, "quarantined session"),
-                       options.execute ? "discarded" : "would be discarded"));
-  if (!options.execute) {
-    out.line("Nothing was changed; add --execute to discard.");
-  }
-  return {};
+using DlqCommand = Status (*)(LogHandle&, const CommonOptions&, const DlqOptions&);
+
+int run_dlq_command(const CommonOptions& common, const DlqOptions& options, DlqCommand command) {
+  const bool has_topic = !options.topic.empty();
+  return with_log(common, options.execute && has_topic ? Access::kWrite : Access::kRead,
+                  [&](LogHandle& log) {
+                    return has_topic ? command(log, common, options) : Status(missing_topic(log));
+                  });
 }
 
 }  // namespace
 
 int dlq_list(const CommonOptions& common, const DlqOptions& options) {
-  return with_log(common, Access::kRead,
-                  [&](LogHandle& log) { return list(log, common, options); });
+  return run_dlq_command(common, options, list);
 }
 
 int dlq_show(const CommonOptions& common, const DlqOptions& options) {
-  return with_log(common, Access::kRead,
-                  [&](LogHandle& log) { return show(log, common, options); });
+  return run_dlq_command(common, options, show);
 }
 
 int dlq_redrive(const CommonOptions& common, const DlqOptions& options) {
-  return with_log(common, options.execute ? Access::kWrite : Access::kRead,
-                  [&](LogHandle& log) { return redrive(log, common, options); });
+  return run_dlq_command(common, options, redrive);
 }
 
 int dlq_discard(const CommonOptions& common, const DlqOptions& options) {
-  return with_log(common, options.execute ? Access::kWrite : Access::kRead,
-                  [&](LogHandle& log) { return discard(log, common, options); });
+  return run_dlq_command(common, options, discard);
 }
 
 }  // namespace weir::cli

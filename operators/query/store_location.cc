@@ -50,6 +50,11 @@ Result<StoreLocation> locate_in_plan(const RecordedPlan& plan, const std::string
     }
     names.push_back(lanes.name);
   }
+  if (name.empty()) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("name a store of application {}; its stores: {}", plan.application_id,
+                             fmt::join(names, ", ")));
+  }
   return Error(Errc::kNotFound, fmt::format("application {} has no store {}; its stores: {}",
                                             plan.application_id, name, fmt::join(names, ", ")));
 }

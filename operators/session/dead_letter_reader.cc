@@ -112,14 +112,6 @@ StoredDeadLetter parse(const TopicPartition& partition, const RecordView& record
 
 }  // namespace
 
-bool matches_filter(const DeadLetterFilter& filter, const StoredDeadLetter& letter) {
-  return (!filter.session.has_value() ||
-          (!letter.session.is_null() && letter.session.view() == *filter.session)) &&
-         (!filter.reason.has_value() || letter.reason == *filter.reason) &&
-         (!filter.group.has_value() || letter.group == *filter.group ||
-          (!letter.is_from_pipeline && header(letter.record, "app.id") == *filter.group));
-}
-
 bool has_quarantine_ticket(const StoredDeadLetter& letter) {
   return !letter.is_from_pipeline && QuarantineTicket::read(letter.record.headers).has_value();
 }
@@ -189,6 +181,15 @@ std::string_view RedrivenLetters::mark_of(const TopicPartition& partition,
 
 }  // namespace internal
 
+bool DeadLetterFilter::matches(const StoredDeadLetter& letter) const {
+  return (!session || letter.session == NullableBytes(*session)) &&
+         (!reason || letter.reason == *reason) &&
+         (!group || letter.group == *group ||
+          (!letter.is_from_pipeline && internal::header(letter.record, "app.id") == *group)) &&
+         (!error || letter.error_message == *error || letter.error_class == *error) &&
+         (!record || *record == std::pair(letter.partition.partition, letter.record.offset));
+}
+
 Status read_dead_letters(Backend& log, const std::string& topic, const DeadLetterFilter& filter,
                          const TakeDeadLetter& take) {
   return internal::scan_dead_letters(log, topic, filter, take, [] { return Status(); });
@@ -204,7 +205,7 @@ Status internal::scan_dead_letters(Backend& log, const std::string& topic,
       log, topic, [&](const TopicPartition& partition, const RecordView& record) -> Status {
         WEIR_TRY(before_record());
         StoredDeadLetter letter = internal::parse(partition, record);
-        if (!internal::matches_filter(filter, letter)) {
+        if (!filter.matches(letter)) {
           return {};
         }
         const std::string_view mark = redriven.mark_of(partition, record);

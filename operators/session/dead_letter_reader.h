@@ -7,7 +7,6 @@
 
 namespace weir::internal {
 
-bool matches_filter(const DeadLetterFilter& filter, const StoredDeadLetter& letter);
 bool has_quarantine_ticket(const StoredDeadLetter& letter);
 
 // As read_dead_letters(). It calls `before_record` also for records that do not match.

@@ -29,7 +29,7 @@ class Redrive {
     if (options_.executes) {
       WEIR_TRY(sender_.open());
     }
-    // Unfiltered by reason: a letter that is left out holds back those behind it.
+    // Unfiltered within a session: a letter that is left out holds back those behind it.
     const Status read = sender_.read(
         {.session = options_.filter.session, .reason = {}, .group = options_.filter.group},
         [this](const StoredDeadLetter& letter) { return take(letter); });
@@ -43,22 +43,20 @@ class Redrive {
 
  private:
   Status take(const StoredDeadLetter& letter) {
+    const bool is_wanted = options_.filter.matches(letter);
     if (letter.is_redriven || letter.is_discarded) {
-      ++result_.already;
+      result_.already += is_wanted ? 1U : 0U;
       return {};
     }
-    const bool is_wanted =
-        !options_.filter.reason.has_value() || letter.reason == *options_.filter.reason;
-    WEIR_TRY_ASSIGN(std::string why, why_held(letter));
-    if (!is_wanted && why.empty()) {
-      why = fmt::format("its reason is {}", letter.reason);
+    if (!is_wanted) {
+      hold(letter);
+      return {};
     }
+    WEIR_TRY_ASSIGN(const std::string why, why_held(letter));
     if (!why.empty()) {
       hold(letter);
-      if (is_wanted) {
-        ++result_.held;
-        on_redrive_(letter, why);
-      }
+      ++result_.held;
+      on_redrive_(letter, why);
       return {};
     }
     if (repeats_earlier(letter)) {
@@ -163,7 +161,9 @@ class Redrive {
       return route.obstacle;
     }
     return held_sessions_.contains(session_of(letter))
-               ? std::string("an earlier dead-letter record of its session is held")
+               ? std::string(
+                     "an earlier dead-letter record of its session is held or not selected; "
+                     "redrive or discard that one first")
                : std::string();
   }
 

@@ -6,8 +6,10 @@
 #include <weir/runtime/internal/history.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace weir {
@@ -15,11 +17,13 @@ namespace internal {
 namespace {
 
 // Reads the topic twice: first to find each session's last failure, then to send its copy.
-// Bounds: about 50 bytes for each quarantined record that is neither redriven nor discarded.
+// Bounds: about 100 bytes for each quarantined record that is neither redriven nor discarded.
 class Discard {
  public:
-  Discard(Backend& log, const DiscardOptions& options)
+  // With a `selection`, it gives up only those records, but also outside a quarantine.
+  Discard(Backend& log, const DiscardOptions& options, const RedriveOptions* selection)
       : options_(options),
+        selection_(selection),
         routes_(log, options.target, options.on_warning),
         sender_(log, options.topic, routes_) {}
 
@@ -27,8 +31,8 @@ class Discard {
     if (options_.executes) {
       WEIR_TRY(sender_.open());
     }
-    WEIR_TRY(read(&Discard::survey));
-    const Status released = read(&Discard::release);
+    WEIR_TRY(read(&Discard::survey, [](const StoredDeadLetter&) { return Status(); }));
+    const Status released = read(&Discard::release, std::bind_front(&Discard::retire, this));
     const Status marked = sender_.flush();
     WEIR_TRY(Status(released));
     WEIR_TRY(Status(marked));
@@ -47,19 +51,55 @@ class Discard {
     std::uint64_t round = 0;  // the last
     std::uint64_t last = 0;   // sequence
     std::vector<Unmarked> unmarked;
+    std::set<std::uint64_t> selected;    // sequences
     std::optional<std::uint64_t> first;  // sequence to give up
-    bool is_released = false;
+    bool is_settled = false;
   };
   using Step = Status (Discard::*)(const StoredDeadLetter&, const QuarantineTicket&);
 
-  Status read(Step step) {
+  Status read(Step step, const TakeDeadLetter& take_unquarantined) {
     return sender_.read({.session = options_.session, .reason = {}, .group = options_.group},
                         [&](const StoredDeadLetter& letter) {
                           const auto ticket = QuarantineTicket::read(letter.record.headers);
                           return ticket.has_value() && !letter.is_from_pipeline
                                      ? (this->*step)(letter, *ticket)
-                                     : Status();
+                                     : take_unquarantined(letter);
                         });
+  }
+
+  bool is_selected(const StoredDeadLetter& letter) const {
+    return selection_ != nullptr && !letter.is_redriven && !letter.is_discarded &&
+           selection_->filter.matches(letter);
+  }
+
+  Status retire(const StoredDeadLetter& letter) {
+    if (!is_selected(letter)) {
+      return {};
+    }
+    ++result_.records;
+    return options_.executes ? sender_.mark(letter.partition, letter.record.offset,
+                                            record_checksum(letter.record), kMarkDiscarded)
+                             : Status();
+  }
+
+  // The sequence up to which the session is given up.
+  std::uint64_t last_of(const Session& session, std::uint64_t first) const {
+    if (selection_ == nullptr) {
+      return options_.is_first_only ? first : session.last;
+    }
+    std::uint64_t last = first;
+    while (session.selected.contains(last + 1)) {
+      ++last;
+    }
+    return last;
+  }
+
+  // Empty if the request may be sent.
+  std::string obstacle_of(const StoredDeadLetter& letter, const RedriveRoutes::Route& route) const {
+    const Status allowed = selection_ != nullptr && selection_->check_source
+                               ? selection_->check_source(letter.source->topic)
+                               : Status();
+    return allowed.ok() ? route.obstacle : allowed.error().message();
   }
 
   Status survey(const StoredDeadLetter& letter, const QuarantineTicket& ticket) {
@@ -70,18 +110,25 @@ class Discard {
       session.unmarked.push_back({letter.partition.partition, letter.record.offset,
                                   record_checksum(letter.record), ticket.sequence});
     }
+    if (is_selected(letter) && session.selected.insert(ticket.sequence).second) {
+      ++result_.kept;
+    }
     return {};
   }
 
   Status release(const StoredDeadLetter& letter, const QuarantineTicket& ticket) {
     Session& session = sessions_[ticket.id];
     if (ticket.round != session.round || letter.is_redriven || letter.is_discarded ||
-        session.is_released) {
+        session.is_settled) {
       return {};
     }
     if (!session.first.has_value()) {
       // The head has been redriven, so this record is probably about to run.
       if (letter.reason == "quarantined" && !options_.session.has_value()) {
+        return {};
+      }
+      if (selection_ != nullptr && !session.selected.contains(ticket.sequence)) {
+        session.is_settled = true;
         return {};
       }
       session.first = ticket.sequence;
@@ -91,17 +138,18 @@ class Discard {
       return {};  // a later record may
     }
     const std::uint64_t first = *session.first;
-    const std::uint64_t last = options_.is_first_only ? first : session.last;
-    session.is_released = true;
+    const std::uint64_t last = last_of(session, first);
+    session.is_settled = true;
     --result_.held;
     WEIR_TRY_ASSIGN(const RedriveRoutes::Route route, routes_.route_of(letter));
-    if (!route.obstacle.empty()) {
-      routes_.warn("a request to discard is not sent: " + route.obstacle);
+    if (const std::string obstacle = obstacle_of(letter, route); !obstacle.empty()) {
+      routes_.warn("a request to discard is not sent: " + obstacle);
       return {};
     }
     routes_.note_sent(letter, route);
     ++result_.sessions;
     result_.records += last - first + 1;
+    result_.kept -= selection_ != nullptr ? last - first + 1 : 0;
     if (!options_.executes) {
       return {};
     }
@@ -137,6 +185,7 @@ class Discard {
   }
 
   const DiscardOptions& options_;
+  const RedriveOptions* const selection_;
   RedriveRoutes routes_;
   RedriveSender sender_;
   std::map<std::uint64_t, Session> sessions_;  // by QuarantineTicket::id
@@ -147,7 +196,17 @@ class Discard {
 }  // namespace internal
 
 Result<DiscardResult> discard_quarantined(Backend& log, const DiscardOptions& options) {
-  return internal::Discard(log, options).run();
+  return internal::Discard(log, options, nullptr).run();
+}
+
+Result<DiscardResult> discard_dead_letters(Backend& log, const RedriveOptions& options) {
+  const DiscardOptions sessions{.topic = options.topic,
+                                .session = options.filter.session,
+                                .executes = options.executes,
+                                .group = options.filter.group,
+                                .target = options.target,
+                                .on_warning = options.on_warning};
+  return internal::Discard(log, sessions, &options).run();
 }
 
 }  // namespace weir

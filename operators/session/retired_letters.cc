@@ -18,7 +18,7 @@ bool is_pending_letter(const StoredDeadLetter& letter) {
 
 LetterTest outside_quarantine(DeadLetterFilter filter) {
   return [filter = std::move(filter)](const StoredDeadLetter& letter) {
-    return matches_filter(filter, letter) && !has_quarantine_ticket(letter);
+    return filter.matches(letter) && !has_quarantine_ticket(letter);
   };
 }
 

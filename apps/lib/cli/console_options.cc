@@ -18,7 +18,7 @@ struct ConsoleFlag {
 
 constexpr std::array kConsoleFlags{
     ConsoleFlag{"allow-writes", "weir.console.allow.writes", nullptr,
-                "Let the console produce, reset offsets and redrive dead letters"},
+                "Let the console produce, reset offsets, and redrive or discard dead letters"},
     ConsoleFlag{"token-file", "weir.console.token.file", "FILE",
                 "File with the console's token (default: a random one is printed)"},
     ConsoleFlag{"allowed-hosts", "weir.console.allowed.hosts", "NAME[,NAME]",

@@ -30,9 +30,10 @@ Result<Json> get_dead_letter_topics(Request& request) {
 }
 
 Result<report::DeadLetterQuery> requested_letters(const Request& request) {
-  report::DeadLetterQuery query{
-      .topic = request.path("topic"),
-      .filter = {.session = request.text("session"), .reason = request.text("reason")}};
+  report::DeadLetterQuery query{.topic = request.path("topic"),
+                                .filter = {.session = request.text("session"),
+                                           .reason = request.text("reason"),
+                                           .error = request.text("error")}};
   if (request.text("state")) {
     WEIR_TRY_ASSIGN(query.state, request.choice("state", {"pending", "redriven", "discarded"}));
   }
@@ -82,12 +83,19 @@ Result<std::optional<std::string>> posted_session(const Request& request) {
 }
 
 Result<RedriveOptions> posted_redrive(const Request& request) {
-  WEIR_TRY(request.check_body_members({"reason", "session", "maxRedrives", "group", "to"}));
   RedriveOptions options{
       .topic = request.path("topic"), .filter = {}, .executes = request.executes()};
   WEIR_TRY_ASSIGN(options.filter.reason, request.body_text("reason"));
   WEIR_TRY_ASSIGN(options.filter.session, posted_session(request));
   WEIR_TRY_ASSIGN(options.filter.group, request.body_text("group"));
+  WEIR_TRY_ASSIGN(options.filter.error, request.body_text("error"));
+  WEIR_TRY_ASSIGN(const auto partition, request.body_integer("partition", {.max = INT32_MAX}));
+  WEIR_TRY_ASSIGN(const auto offset, request.body_integer("offset"));
+  if (partition && offset) {
+    options.filter.record = {PartitionId(static_cast<std::int32_t>(*partition)), Offset(*offset)};
+  } else if (partition || offset) {
+    return Error(Errc::kInvalidArgument, "give both partition and offset to select one record");
+  }
   WEIR_TRY_ASSIGN(const std::optional<std::string> to, request.body_text("to"));
   if (to.has_value() && to != "group" && to != "source") {
     return Error(Errc::kInvalidArgument, R"(to must be "group" or "source")");
@@ -106,26 +114,48 @@ Result<RedriveOptions> posted_redrive(const Request& request) {
   return options;
 }
 
-Result<Json> post_redrive(Request& request) {
-  const std::string& topic = request.path("topic");
-  WEIR_TRY(request.caller().require_topic(Operation::kRead, topic));
-  WEIR_TRY_ASSIGN(const RedriveOptions options, posted_redrive(request));
+struct Repair {
+  Result<Json> (*run)(report::BoundedBackend&, const RedriveOptions&);
+  const char* count;   // the member of its response
+  std::string effect;  // for the log
+};
+
+Result<Json> repair_letters(Request& request, const RedriveOptions& options, const Repair& repair) {
+  const std::string& topic = options.topic;
   if (options.executes) {
     WEIR_TRY(request.caller().require_topic(Operation::kWrite, report::redriven_topic(topic)));
   }
   WEIR_TRY_ASSIGN(const Slots::Slot slot, request.begin_scan());
   WEIR_TRY_ASSIGN(const report::ScanEnvironment environment, letter_environment(request));
   report::BoundedBackend bounded(environment.log, seconds(20), environment.is_cancelled);
-  Result<Json> result = report::run_redrive(bounded, options);
+  Result<Json> result = repair.run(bounded, options);
   if (options.executes) {
     dead_letter_index(request).invalidate();
-    const char* const to = options.target == RedriveTarget::kSource ? "source" : "group";
-    request.describe_write(result.ok()
-                               ? fmt::format("{} records of {} to their {}",
-                                             report::json_text((*result)["redriven"]), topic, to)
-                               : fmt::format("possibly some records of {} to their {}", topic, to));
+    request.describe_write(
+        fmt::format("{} records of {} {}",
+                    result.ok() ? report::json_text((*result)[repair.count]) : "possibly some",
+                    topic, repair.effect));
   }
   return result;
+}
+
+Result<Json> post_redrive(Request& request) {
+  WEIR_TRY(request.caller().require_topic(Operation::kRead, request.path("topic")));
+  WEIR_TRY(request.check_body_members(
+      {"reason", "session", "error", "partition", "offset", "maxRedrives", "group", "to"}));
+  WEIR_TRY_ASSIGN(const RedriveOptions options, posted_redrive(request));
+  const bool copies = options.target == RedriveTarget::kSource;
+  return repair_letters(
+      request, options,
+      {report::run_redrive, "redriven", copies ? "to their source" : "to their group"});
+}
+
+Result<Json> post_discard(Request& request) {
+  WEIR_TRY(request.caller().require_topic(Operation::kRead, request.path("topic")));
+  WEIR_TRY(request.check_body_members(
+      {"reason", "session", "error", "partition", "offset", "group", "to"}));
+  WEIR_TRY_ASSIGN(const RedriveOptions options, posted_redrive(request));
+  return repair_letters(request, options, {report::run_discard, "discarded", "discarded"});
 }
 
 }  // namespace
@@ -145,11 +175,14 @@ report::DeadLetterIndex& dead_letter_index(const Request& request) {
 std::vector<Route> dead_letter_routes() {
   return {{.path = "/dead-letters", .handler = get_dead_letter_topics},
           {.path = "/dead-letters/{topic}",
-           .query = {"reason", "session", "state", "limit", "cursor"},
+           .query = {"reason", "session", "error", "state", "limit", "cursor"},
            .handler = get_dead_letters},
           {.path = "/dead-letters/{topic}/redrive",
            .effect = Effect::kWriteIfExecute,
-           .handler = post_redrive}};
+           .handler = post_redrive},
+          {.path = "/dead-letters/{topic}/discard",
+           .effect = Effect::kWriteIfExecute,
+           .handler = post_discard}};
 }
 
 }  // namespace weir::console

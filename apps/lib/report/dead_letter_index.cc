@@ -52,12 +52,15 @@ std::optional<Finding> dead_letter_finding(const DeadLetterTopic& topic) {
   const std::uint64_t pending = topic.counts.pending;
   const FindingTarget target{.view = "deadLetters", .name = topic.topic};
   if (pending > 0) {
-    return Finding{.kind = "pendingDeadLetters",
-                   .text = fmt::format("Topic {} has {}{} dead-letter {} not been redriven.",
-                                       topic.topic, topic.failure.ok() ? "" : "at least ", pending,
-                                       pending == 1 ? "record that has" : "records that have"),
-                   .advice = "Look at the errors, fix their cause, and then redrive the records.",
-                   .target = target};
+    return Finding{
+        .kind = "pendingDeadLetters",
+        .text = fmt::format("Topic {} has {}{} dead-letter {} not been redriven.", topic.topic,
+                            topic.failure.ok() ? "" : "at least ", pending,
+                            pending == 1 ? "record that has" : "records that have"),
+        .advice = fmt::format("Look at the errors with `weir dlq list {0}`, fix their cause, "
+                              "and then run `weir dlq redrive {0} --execute`.",
+                              topic.topic),
+        .target = target};
   }
   if (!topic.failure.ok()) {
     return Finding{

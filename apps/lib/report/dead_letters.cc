@@ -6,12 +6,15 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
+#include <functional>
 
 namespace weir::report {
 namespace {
 
 constexpr std::size_t kLetterGroupsMax = 20;
+constexpr std::size_t kCountedMessagesMax = 1000;
 constexpr std::size_t kLetterNameBytesMax = 200;
 constexpr std::size_t kLetterTextBytesMax = 1024;
 constexpr std::size_t kHeldLettersMax = 100;
@@ -43,6 +46,12 @@ class DeadLetterSummary {
     ErrorClass& error = letter_group(reason.errors, letter.error_class);
     ++error.count;
     error.message = letter.error_message.substr(0, kLetterTextBytesMax);
+    // A message that is cut or altered in a response could not select its records.
+    if (const std::string message(letter.error_message);
+        !message.empty() && message.size() <= kLetterTextBytesMax && is_utf8(message) &&
+        (reason.messages.size() < kCountedMessagesMax || reason.messages.contains(message))) {
+      reason.messages[message].add(letter);
+    }
     if (!is_listed(letter) || !next_.empty()) {
       return;
     }
@@ -72,7 +81,22 @@ class DeadLetterSummary {
   struct Reason {
     DeadLetterCounts counts;
     std::map<std::string, ErrorClass> errors;
+    std::map<std::string, DeadLetterCounts> messages;
   };
+
+  static Json messages_json(const Reason& reason) {
+    std::vector<std::pair<std::string, DeadLetterCounts>> ranked(reason.messages.begin(),
+                                                                 reason.messages.end());
+    std::ranges::stable_sort(ranked, std::greater(), [](const auto& one) {
+      return std::pair(one.second.pending, one.second.redriven + one.second.discarded);
+    });
+    ranked.resize(std::min(ranked.size(), kLetterGroupsMax));
+    return array_of(ranked, [](const auto& one) {
+      Json json = {{"errorMessage", one.first}};
+      add_counts_json(json, one.second);
+      return json;
+    });
+  }
 
   static Json reason_json(const std::pair<const std::string, Reason>& reason) {
     Json json = {{"reason", reason.first}};
@@ -82,14 +106,13 @@ class DeadLetterSummary {
                   {"count", wide(error.second.count)},
                   {"errorMessage", error.second.message}};
     });
+    json["messages"] = messages_json(reason.second);
     return json;
   }
 
   bool is_listed(const StoredDeadLetter& letter) const {
-    const DeadLetterFilter& filter = query_.filter;
     return std::pair(letter.partition.partition.value(), letter.record.offset) >= query_.first &&
-           (!filter.session || letter.session == NullableBytes(*filter.session)) &&
-           (!filter.reason || letter.reason == *filter.reason) &&
+           query_.filter.matches(letter) &&
            (!query_.state || dead_letter_state(letter) == *query_.state);
   }
 
@@ -181,6 +204,23 @@ Json discard_result_json(const DiscardOptions& options, const DiscardResult& res
           {"executed", options.executes}};
 }
 
+std::vector<std::string> discard_obstacles(const DiscardResult& result) {
+  std::vector<std::string> clauses;
+  if (result.held > 0) {
+    clauses.push_back(fmt::format(
+        "{} session{} cannot be released, because the dead-letter topic lacks the record's key or "
+        "value",
+        result.held, result.held == 1 ? "" : "s"));
+  }
+  if (result.kept > 0) {
+    clauses.push_back(fmt::format(
+        "{} selected record{} in quarantine, which is given up from its first record on; select "
+        "that one or the whole session",
+        result.kept, result.kept == 1 ? " stays" : "s stay"));
+  }
+  return clauses;
+}
+
 void DeadLetterCounts::add(const StoredDeadLetter& letter) {
   if (letter.is_discarded) {
     ++discarded;
@@ -252,6 +292,25 @@ Result<Json> run_redrive(BoundedBackend& log, const RedriveOptions& options) {
   for (const std::string& text : warnings) {
     json["warnings"].push_back("Note: " + text + ".");
   }
+  return json;
+}
+
+Result<Json> run_discard(BoundedBackend& log, const RedriveOptions& options) {
+  std::vector<std::string> warnings;
+  RedriveOptions reporting = options;
+  reporting.on_warning = [&](const std::string& text) { warnings.push_back(text); };
+  const Result<DiscardResult> result = discard_dead_letters(log, reporting);
+  if (log.has_interrupted(result.status())) {
+    return Error(result.error())
+        .with_context(fmt::format("{}use `weir dlq discard` for a topic of this size",
+                                  options.executes ? "some records may be discarded; " : ""));
+  }
+  WEIR_TRY(result.status());
+  Json json = discard_result_json({.topic = options.topic, .executes = options.executes}, *result);
+  json["kept"] = wide(result->kept);
+  std::ranges::move(discard_obstacles(*result), std::back_inserter(warnings));
+  json["warnings"] =
+      array_of(warnings, [](const std::string& text) { return "Note: " + text + "."; });
   return json;
 }
 

@@ -30,6 +30,8 @@ std::string_view dead_letter_state(const StoredDeadLetter& letter);
 Json dead_letter_json(const StoredDeadLetter& letter);
 Json redrive_result_json(const RedriveOptions& options, const RedriveResult& result);
 Json discard_result_json(const DiscardOptions& options, const DiscardResult& result);
+// What a discard has left in quarantine, as clauses.
+std::vector<std::string> discard_obstacles(const DiscardResult& result);
 
 struct DeadLetterCounts {
   std::uint64_t pending = 0;
@@ -55,11 +57,14 @@ struct DeadLetterQuery {
 // Counts a dead-letter topic by reason and error, and lists a page of its records. If reading fails
 // or runs out of time, the result is partial and says so. `registry` may be null.
 // Errors: kUnknownTopic. Bounds: 20 reasons and 20 error classes of each; others count as "other".
+// Of each reason it counts 1,000 distinct messages, and lists the 20 most pressing.
 Result<Json> dead_letter_topic_json(BoundedBackend& log, SchemaRegistry* registry,
                                     const DeadLetterQuery& query);
 
 // Runs or previews a redrive. One that runs out of time has stored its progress.
 // Errors: as redrive_dead_letters().
 Result<Json> run_redrive(BoundedBackend& log, const RedriveOptions& options);
+// Runs or previews a discard. Errors: as discard_dead_letters(), and those of the time limit.
+Result<Json> run_discard(BoundedBackend& log, const RedriveOptions& options);
 
 }  // namespace weir::report

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 /// @file
@@ -31,7 +32,7 @@ struct StoredDeadLetter {
   bool is_value_omitted = false;         ///< The value was too large for the dead-letter topic.
   bool is_redriven = false;              ///< This record has been redriven.
   bool is_from_pipeline = false;         ///< It is described by `__streams.errors.*` headers.
-  bool is_discarded = false;             ///< It was given up by discard_quarantined().
+  bool is_discarded = false;             ///< It was given up by a discard.
   std::string_view group = {};           ///< The group that failed; empty if no header names it.
   std::string_view destination = {};     ///< In OnRedrive, the topic that it is sent to.
   bool has_stopped_pipeline = false;     ///< It was not skipped, so the next start reads it again.
@@ -42,6 +43,12 @@ struct DeadLetterFilter {
   std::optional<std::string> session;     ///< The session, or the key of a pipeline's record.
   std::optional<std::string> reason;      ///< The reason, as in StoredDeadLetter::reason.
   std::optional<std::string> group = {};  ///< The group, or the application that it belongs to.
+  std::optional<std::string> error = {};  ///< The error's whole message, or its class.
+  /// One record, by its partition and offset in the dead-letter topic.
+  std::optional<std::pair<PartitionId, Offset>> record = {};
+
+  /// Returns whether `letter` meets every condition.
+  bool matches(const StoredDeadLetter& letter) const;
 };
 
 /// Receives one dead-letter record, which is valid during the call. An error ends the reading.
@@ -70,10 +77,10 @@ struct RedriveDestination {
   std::uint64_t records = 0;  ///< The number of records.
 };
 
-/// The arguments of redrive_dead_letters().
+/// The arguments of redrive_dead_letters() and discard_dead_letters().
 struct RedriveOptions {
   std::string topic;               ///< The dead-letter topic.
-  DeadLetterFilter filter;         ///< The records to send.
+  DeadLetterFilter filter;         ///< The records to send or give up.
   std::uint32_t redrives_max = 3;  ///< A record that was redriven this often is held back.
   bool executes = false;           ///< If false, nothing is written and the result is a preview.
   /// If set, it is asked whether a source topic may be written. After an error, the record is held
@@ -138,6 +145,7 @@ struct DiscardResult {
   std::uint64_t records = 0;   ///< Records that were given up.
   std::uint64_t held = 0;      ///< Sessions that their dead-letter records no longer identify.
   std::vector<RedriveDestination> destinations = {};  ///< Where the requests were sent.
+  std::uint64_t kept = 0;  ///< Of discard_dead_letters(): selected records that stay in quarantine.
 };
 
 /// Gives up the records that quarantined sessions have in the dead-letter topic now, and releases
@@ -147,5 +155,14 @@ struct DiscardResult {
 ///
 /// Errors: as redrive_dead_letters().
 Result<DiscardResult> discard_quarantined(Backend& log, const DiscardOptions& options);
+
+/// Gives up the pending records that match `options.filter`, so that no redrive sends them.
+/// `options.redrives_max` does not apply.
+///
+/// A quarantine is given up from its first record on, as far as its records match. The session is
+/// then released as by discard_quarantined(), and runs the others.
+///
+/// Errors: as redrive_dead_letters().
+Result<DiscardResult> discard_dead_letters(Backend& log, const RedriveOptions& options);
 
 }  // namespace weir
