@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <ranges>
 
 namespace weir::cli {
 namespace {
@@ -92,6 +93,7 @@ Result<ConsumePlan::Range> plan_range(Backend& backend, const TopicPartition& pa
     WEIR_TRY_ASSIGN(const Timestamp time, parse_time(*options.time));
     WEIR_TRY_ASSIGN(const auto found, backend.admin().offset_for_time(partition, time));
     range.start = found.value_or(range.end);
+    range.skips_records = range.start > at.log_start;
   } else if (options.last) {
     WEIR_TRY_ASSIGN(const auto source, backend.make_source({.read_committed = read_committed}));
     WEIR_TRY(source->assign({partition}));
@@ -202,6 +204,14 @@ Result<ConsumePlan> plan_consume(Backend& backend, const ConsumeOptions& options
   }
   if (plan.ranges.empty()) {
     WEIR_TRY(plan.failure);
+  }
+  const auto ranges = std::views::values(plan.ranges);
+  if (options.time && std::ranges::none_of(ranges, &ConsumePlan::Range::skips_records) &&
+      std::ranges::any_of(ranges, [](const auto& range) { return range.start < range.end; })) {
+    WEIR_WARN(
+        "--time skips no record of topic {}; it compares their timestamps, which after --load are "
+        "the time of loading; to select by event time, run the program with --replay --from-time",
+        options.topic);
   }
   if (options.latest || settings.auto_offset_reset == "latest") {
     WEIR_TRY(start_uncommitted_at_end(backend.admin(), settings.group_id, plan));

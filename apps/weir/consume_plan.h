@@ -14,6 +14,7 @@ struct ConsumePlan {
   struct Range {
     std::optional<Offset> start;  // nullopt: the committed offset, else auto.offset.reset
     Offset end;                   // when the command started
+    bool skips_records = false;   // because of --time
   };
   TopicDescription topic;
   std::map<TopicPartition, Range> ranges;
