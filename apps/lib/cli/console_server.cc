@@ -36,7 +36,8 @@ Result<std::unique_ptr<ConsoleServer>> ConsoleServer::open(const ConsoleSettings
   ConsoleScope scope{.server = subject.server,
                      .cluster = subject.cluster,
                      .state_directory = subject.state_directory,
-                     .program = subject.program};
+                     .program = subject.program,
+                     .run = subject.run};
   if (subject.app != nullptr) {
     scope.apps = {subject.app};
   }

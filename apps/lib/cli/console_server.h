@@ -10,6 +10,9 @@
 namespace weir {
 class App;
 class SessionProcessor;
+namespace console {
+struct RunResults;
+}
 }  // namespace weir
 
 namespace weir::cli {
@@ -26,6 +29,7 @@ class ConsoleServer {
     const log::Server* server = nullptr;
     std::optional<log::NodeAccess> cluster = {};
     std::string state_directory = {};
+    const console::RunResults* run = nullptr;
   };
 
   // Finds mistakes before the program starts its work. Errors: kInvalidConfig, kInvalidArgument.

@@ -2,6 +2,7 @@
 
 #include "apps/lib/console/answers.h"
 #include "apps/lib/console/request_body.h"
+#include "apps/lib/console/run_results.h"
 #include "apps/lib/console/web_files.h"
 #include "apps/lib/report/json_values.h"
 
@@ -82,6 +83,16 @@ HttpAnswer answer_for(const Caller& caller, const Result<Json>& result,
     return error_answer(Error(error.code(), error.message().substr(0, error.message().find("; "))));
   }
   return error_answer(error);
+}
+
+Json run_results_json(const RunResults* run) {
+  if (run == nullptr) {
+    return {};
+  }
+  return report::array_of(run->outputs, [](const auto& output) {
+    return Json{{"topic", output.first},
+                {"stored", report::null_if_empty(output.second.stored_topic)}};
+  });
 }
 
 // Not subject to the log level, which the programs set so that it hides informational messages.
@@ -206,6 +217,7 @@ Result<Json> Api::info(const Sender& sender) const {
       {"restricted", !sender.caller.is_unrestricted()},
       {"writes", options_.allow_writes},
       {"applications", std::move(applications)},
+      {"results", run_results_json(parts_.context.run)},
       {"libraries", web_libraries()},
       {"routes", report::array_of(routes_, [](const Route& route) {
          return fmt::format("{} {}", http_method(route), route.path);

@@ -91,7 +91,8 @@ class RunningConsole final : public Console {
                            "weir.console.scans.max"),
             .waits = Slots({.running_max = kLongPollsMax},
                            "too many live tails are open; close one and try again"),
-            .app_addresses = scope.app_addresses} {}
+            .app_addresses = scope.app_addresses,
+            .run = scope.run} {}
 
   ~RunningConsole() override { context_.is_stopping = true; }
   RunningConsole(const RunningConsole&) = delete;

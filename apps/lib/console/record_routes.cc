@@ -1,6 +1,7 @@
 #include "apps/lib/console/record_routes.h"
 
 #include "apps/lib/console/log_source.h"
+#include "apps/lib/console/run_results.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/output_type_cache.h"
 #include "apps/lib/report/record_scan.h"
@@ -71,25 +72,11 @@ Result<report::RecordFilter> requested_filter(const Request& request) {
   return filter;
 }
 
-Result<report::RecordFormats> requested_formats(const Request& request) {
-  report::RecordFormats formats{.key = request.text("keyFormat").value_or("auto"),
-                                .value = request.text("format").value_or("auto")};
-  WEIR_TRY(report::check_field_format(formats.key));
-  WEIR_TRY(report::check_field_format(formats.value));
-  if (formats.key == "auto" || formats.value == "auto") {
-    auto& types = request.view().state->get<report::OutputTypeCache>(
-        [&] { return std::make_shared<report::OutputTypeCache>(log_access_of(request)); });
-    formats.recorded = types.type_of(request.path("topic"));
-  }
-  formats.topic = request.path("topic");
-  return formats;
-}
-
 Result<report::RecordQuery> requested_query(const Request& request) {
   report::RecordQuery query{.topic = request.path("topic")};
   WEIR_TRY_ASSIGN(query.cursor, requested_cursor(request));
   WEIR_TRY_ASSIGN(query.filter, requested_filter(request));
-  WEIR_TRY_ASSIGN(query.formats, requested_formats(request));
+  WEIR_TRY_ASSIGN(query.formats, requested_formats(request, request.path("topic")));
   WEIR_TRY_ASSIGN(const auto limit, request.integer("limit", {.min = 1, .max = 500}));
   WEIR_TRY_ASSIGN(const auto bytes, request.integer("fieldBytes", {.min = 1, .max = 1 << 20}));
   query.records_max = static_cast<std::size_t>(limit.value_or(50));
@@ -129,7 +116,7 @@ Result<Json> get_record(Request& request) {
   WEIR_TRY_ASSIGN(const auto offset,
                   natural_number<std::int64_t>("offset", request.path("offset")));
   WEIR_TRY_ASSIGN(const bool read_committed, reads_committed(request));
-  WEIR_TRY_ASSIGN(report::RecordFormats formats, requested_formats(request));
+  WEIR_TRY_ASSIGN(report::RecordFormats formats, requested_formats(request, request.path("topic")));
   formats.field_bytes_max = formats.headers_max = std::numeric_limits<std::size_t>::max();
   const report::ScanEnvironment environment = scan_environment(request);
   WEIR_TRY_ASSIGN(const Slots::Slot slot, request.begin_scan());
@@ -251,6 +238,22 @@ Result<Json> post_record(Request& request) {
 
 }  // namespace
 
+Result<report::RecordFormats> requested_formats(const Request& request, const std::string& topic) {
+  report::RecordFormats formats{.key = request.text("keyFormat").value_or("auto"),
+                                .value = request.text("format").value_or("auto"),
+                                .topic = topic};
+  WEIR_TRY(report::check_field_format(formats.key));
+  WEIR_TRY(report::check_field_format(formats.value));
+  if (request.run() != nullptr) {
+    formats.recorded = request.run()->type_of(topic);
+  } else if (formats.key == "auto" || formats.value == "auto") {
+    auto& types = request.view().state->get<report::OutputTypeCache>(
+        [&] { return std::make_shared<report::OutputTypeCache>(log_access_of(request)); });
+    formats.recorded = types.type_of(topic);
+  }
+  return formats;
+}
+
 report::ScanEnvironment scan_environment(Request& request) {
   const bool has_schemas = request.caller().may_access_topic(Operation::kRead, kSchemasResource);
   const bool is_remote = request.view().cluster || request.view().holder;
@@ -270,6 +273,7 @@ std::vector<Route> record_routes() {
        .query = {"isolation", "format", "keyFormat"},
        .handler = get_record},
       {.path = "/topics/{topic}/records", .effect = Effect::kWrite, .handler = post_record}};
+  std::ranges::move(chart_routes(), std::back_inserter(routes));
   std::ranges::move(schema_routes(), std::back_inserter(routes));
   std::ranges::move(dead_letter_routes(), std::back_inserter(routes));
   return routes;

@@ -11,11 +11,13 @@
 
 namespace weir::report {
 class DeadLetterIndex;
-}
+struct RecordFormats;
+}  // namespace weir::report
 
 namespace weir::console {
 
 // Parts of record_routes().
+std::vector<Route> chart_routes();
 std::vector<Route> schema_routes();
 std::vector<Route> dead_letter_routes();
 
@@ -26,6 +28,9 @@ inline constexpr std::string_view kSchemasResource = "_schemas";
 inline Status require_schemas(const Request& request) {
   return request.caller().require_topic(Operation::kRead, kSchemasResource);
 }
+
+// The parameters `format` and `keyFormat`, and the types that are recorded for the topic.
+Result<report::RecordFormats> requested_formats(const Request& request, const std::string& topic);
 
 // Its registry is null if the caller may not read schemas. Valid as long as the request.
 report::ScanEnvironment scan_environment(Request& request);

@@ -25,6 +25,8 @@ class SessionProcessor;
 
 namespace weir::console {
 
+struct RunResults;
+
 using Json = nlohmann::ordered_json;
 
 // An application that runs in this process. Exactly one of the pointers is set.
@@ -41,6 +43,7 @@ struct Context {
   Slots waits;
   std::atomic<bool> is_stopping = false;
   std::vector<std::string> app_addresses = {};  // of the status pages of other processes
+  const RunResults* run = nullptr;
 };
 
 struct IntegerRange {
@@ -65,6 +68,8 @@ class Request {
   Admin& admin() const { return view_.backend->admin(); }
   std::span<const Application> applications() const { return context_.applications; }
   const std::vector<std::string>& app_addresses() const { return context_.app_addresses; }
+  // Null unless the console shows the results of a run.
+  const RunResults* run() const { return context_.run; }
 
   // A parameter of the route's path, such as "topic", decoded.
   const std::string& path(const std::string& name) const { return http_.parameters.at(name); }

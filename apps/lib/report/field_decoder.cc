@@ -56,6 +56,11 @@ Field windowed_field(const internal::OutputKeys& keys, ByteView bytes, const Dec
   if (!field.error.empty()) {
     return fallback_field(bytes, "the key of the window: " + field.error);
   }
+  const auto times =
+      state::WindowedLayout{keys.layout(), keys.has_sessions()}.split(bytes).value_or(
+          state::WindowedLayout::Parts());
+  field.window = {(field.format == "hex" ? "0x" : "") + field.text, window->start, window->end,
+                  times.start, times.end.value_or(0)};
   field.format = keys.has_sessions() ? "session_windowed" : "windowed";
   field.text += "@" + window->start + (window->end.empty() ? "" : "/" + window->end);
   return field;
@@ -240,6 +245,7 @@ std::optional<Field> FieldDecoder::decode(const NullableBytes& bytes, HeadersVie
     }
     field.text = field.text.substr(0, end);  // also frees the rest
     field.is_truncated = true;
+    field.window.reset();
   }
   return field;
 }
@@ -289,6 +295,10 @@ Json field_json(const std::optional<Field>& field) {
   }
   if (!field->error.empty()) {
     json["error"] = field->error;
+  }
+  if (const std::optional<Field::Window>& window = field->window) {
+    json["window"] = {
+        {"key", window->key}, {"start", window->start}, {"end", null_if_empty(window->end)}};
   }
   return json;
 }

@@ -30,12 +30,22 @@ bool is_number_format(std::string_view format);
 
 // A key, value or header value as text. The text is always valid UTF-8.
 struct Field {
+  // The parts of a windowed key.
+  struct Window {
+    std::string key;
+    std::string start;  // as in internal::OutputKeys::Window, like `end`
+    std::string end;
+    Timestamp start_ms = 0;
+    Timestamp session_end_ms = 0;
+  };
+
   std::size_t size = 0;     // of the stored bytes
   std::string format = {};  // "text", "json", "hex", "avro", "protobuf", or a layout's name
   std::string text = {};
   bool is_truncated = false;
   std::optional<std::int32_t> schema_id = {};
   std::string error = {};  // why the requested format was not used, or the text may be wrong
+  std::optional<Window> window = {};  // absent if the text is truncated
 };
 
 // Errors: kInvalidArgument, with the formats that a user can choose.
@@ -89,7 +99,7 @@ class FieldDecoder {
   Status registry_failure_;
 };
 
-// null, or {"size","format","text","truncated"}, with "schemaId" and "error" where they apply.
+// null, or {"size","format","text","truncated"}, with "schemaId", "error" and "window" where they apply.
 Json field_json(const std::optional<Field>& field);
 
 }  // namespace weir::report

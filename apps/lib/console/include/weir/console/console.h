@@ -19,13 +19,18 @@
 namespace weir {
 
 class SessionProcessor;
+/// @cond INTERNAL
+namespace console {
+struct RunResults;
+}
+/// @endcond
 
 /// The settings of a console.
 struct ConsoleOptions {
   /// `weir.console.listen`: `[HOST:]PORT`. The host defaults to 127.0.0.1, and port 0 selects a
   /// free one.
   std::string listen = "8080";
-  /// `weir.console.allow.writes`: whether users may produce, reset offsets and redrive.
+  /// `weir.console.allow.writes`: whether users may produce, reset offsets, redrive and discard.
   bool allow_writes = false;
   /// `weir.console.token.file`: a file with the token. If it is empty, the token is random.
   std::string token_file = {};
@@ -70,6 +75,9 @@ struct ConsoleScope {
   /// `HOST:PORT` of the status pages of applications in other processes.
   std::vector<std::string> app_addresses = {};
   std::string program = {};  ///< The name under which the console presents this process.
+  /// @cond INTERNAL
+  const console::RunResults* run = nullptr;
+  /// @endcond
 };
 
 /// Serves the console on threads of its own until it is destroyed.
