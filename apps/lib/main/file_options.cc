@@ -115,7 +115,7 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                      "Run on this file or folder (text, JSON or CSV, also compressed; - is "
                      "stdin) in event-time order, and print the results; repeatable")
           ->type_name("[TOPIC=]FILE")
-          ->excludes("--bootstrap-server", "--partitions", "--console", "--http", "--listen");
+          ->excludes("--bootstrap-server", "--partitions", "--http", "--listen");
   CLI::Option* const load =
       app.add_option("--load", options.load,
                      "Write such a file to its input topic in event-time order and exit, unless "

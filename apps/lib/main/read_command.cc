@@ -2,6 +2,7 @@
 
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/result_printer.h"
+#include "apps/lib/main/run_console.h"
 #include "apps/lib/main/run_files.h"
 
 #include <fmt/format.h>
@@ -19,6 +20,7 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
   const internal::UserTopics topics = internal::user_topics(topology);
   WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(std::move(defaults), options));
   WEIR_TRY_ASSIGN(const std::vector<InputSource> sources, input_sources(files, topics));
+  WEIR_TRY_ASSIGN(const auto web, RunConsole::prepare(program, topology, options));
   cli::Notices notices = notices_of(program, topics, options.common);
   for (const auto& entry : topics.inputs) {
     const auto is_read = [&](const InputSource& source) {
@@ -42,7 +44,8 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
                                {notices, progress->is_shown() ? &*progress : nullptr}));
   progress.reset();
   scratch.reset();
-  return ResultPrinter(program, settings, options.common, files).print(run, topology);
+  WEIR_TRY(web->copy(run));
+  return web->serve(ResultPrinter(program, settings, options.common, files).print(run, topology));
 }
 
 }  // namespace weir::main_program

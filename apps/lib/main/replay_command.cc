@@ -6,6 +6,7 @@
 #include "apps/lib/cli/terminal.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/result_printer.h"
+#include "apps/lib/main/run_console.h"
 
 #include <weir/runtime/memory_budget.h>
 
@@ -88,6 +89,7 @@ Result<int> run_replay_command(const cli::StreamProgram& program, const Topology
   AppOptions settings = std::move(given);  // its registry must not outlive the log
   settings.application_id = options.application_id;
   WEIR_TRY_ASSIGN(settings.schema_registry, registry.open_trial(log.backend()));
+  WEIR_TRY_ASSIGN(const auto web, RunConsole::prepare(program.name, topology, options));
   ReplayProgress progress(program.name, options.common.quiet);
   const bool is_bucket = log.folder != nullptr && log.folder->is_bucket();
   WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
@@ -108,15 +110,16 @@ Result<int> run_replay_command(const cli::StreamProgram& program, const Topology
     const bool has_own_state = options.common.state_dir.empty() && !settings.state_dir.empty();
     const ApplicationFolder live{has_own_state ? settings.state_dir : log.handle->state_directory(),
                                  options.application_id};
-    WEIR_TRY_ASSIGN(ReplayComparison comparison,
-                    compare_with_live(*replay, log.backend(), live, notices));
+    WEIR_TRY_ASSIGN(ReplayComparison comparison, compare_with_live(*replay, log.backend(), live,
+                                                                   notices, web->comparison_tap()));
     end_work();
-    return printer.print(comparison, topology);
+    return web->serve(printer.print(comparison, topology));
   }
   WEIR_TRY(replay->open(log.backend(), notices));
   WEIR_TRY_ASSIGN(OrderedRun run, replay->show_selection(notices));
   end_work();
-  WEIR_TRY_ASSIGN(const int code, printer.print(run, topology));
+  WEIR_TRY(web->copy(run));
+  WEIR_TRY_ASSIGN(const int code, web->serve(printer.print(run, topology)));
   return log.is_damaged ? int{cli::kDamage} : code;
 }
 

@@ -65,8 +65,8 @@ bool have_same_ends(const OffsetRanges& a, const OffsetRanges& b) {
 // results of the first, and only results of the second.
 class Comparer {
  public:
-  Comparer(Replay& replay, Backend& log, LiveApplication live)
-      : replay_(replay), log_(log), live_(std::move(live)) {}
+  Comparer(Replay& replay, Backend& log, LiveApplication live, const ComparisonTap& tap)
+      : replay_(replay), log_(log), live_(std::move(live)), tap_(tap) {}
 
   Result<ReplayComparison> run(const cli::Notices& notices) {
     if (replay_.trial().topics.chosen_outputs.has_value()) {
@@ -111,6 +111,12 @@ class Comparer {
     const HistoryLog::EndOf& begun;
     bool has_finished = false;
   };
+
+  Status add(const std::string& topic, ReplayComparison::Output& output, const RecordView& record,
+             Side side) const {
+    WEIR_TRY(tap_ ? tap_(topic, output, record, side) : Status());
+    return output.records.add(record, side);
+  }
 
   // Until then, the stored results are not those of any offsets.
   Status await_later_stages(const cli::Notices& notices) const {
@@ -167,7 +173,7 @@ class Comparer {
           ++records.all;
           records.at_zero += stored.offset == Offset(0) ? 1 : 0;
           WEIR_TRY_ASSIGN(const RecordView record, plain.convert(stored));
-          return compared.records.add(record, Side::kStored);
+          return add(name, compared, record, Side::kStored);
         },
         live_.is_running() ? &PartitionOffsets::high_watermark : &PartitionOffsets::last_stable));
     WEIR_TRY_ASSIGN(const TopicExtent after, count_offsets(log_, *topic));
@@ -223,11 +229,11 @@ class Comparer {
     for (auto& [name, output] : result_.outputs) {
       output.rules.has_input_in_progress = has_input_in_progress;
       output.rules.has_uncached_rows = side == Side::kUncached;
-      OutputComparison& records = output.records;
+      const OutputComparison& records = output.records;
       if (side == Side::kReplayed || records.topic().is_table) {
         WEIR_TRY(
             run.read_output(name, records.topic(), [&](const RecordView& record, bool is_late) {
-              return records.add(record, is_late ? Side::kPending : side);
+              return add(name, output, record, is_late ? Side::kPending : side);
             }));
       }
     }
@@ -248,6 +254,7 @@ class Comparer {
   Replay& replay_;
   Backend& log_;
   const LiveApplication live_;
+  const ComparisonTap& tap_;
   ReplayComparison result_;
 };
 
@@ -263,14 +270,14 @@ Result<ComparisonCounts> ReplayComparison::drain(const Visitor& visit) {
 
 Result<ReplayComparison> compare_with_live(Replay& replay, Backend& log,
                                            const ApplicationFolder& application,
-                                           const cli::Notices& notices) {
+                                           const cli::Notices& notices, const ComparisonTap& tap) {
   if (internal::user_topics(replay.trial().topology).outputs.empty()) {
     return Error(Errc::kInvalidArgument,
                  "the program names no output topic that could be compared; show its state with "
                  "--print-store");
   }
   WEIR_TRY_ASSIGN(LiveApplication live, LiveApplication::find(log, application));
-  return Comparer(replay, log, std::move(live)).run(notices);
+  return Comparer(replay, log, std::move(live), tap).run(notices);
 }
 
 }  // namespace weir::main_program

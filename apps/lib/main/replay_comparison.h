@@ -31,10 +31,16 @@ struct ReplayComparison {
   bool is_application_running = false;
 };
 
+// Sees each record that is compared. It may be null.
+using ComparisonTap =
+    std::function<Status(const std::string& topic, const ReplayComparison::Output&,
+                         const RecordView&, OutputComparison::Side)>;
+
 // Opens and runs the replay. Errors: its own, and those of LiveApplication and of the stored records'
 // serdes.
 Result<ReplayComparison> compare_with_live(Replay& replay, Backend& log,
                                            const ApplicationFolder& application,
-                                           const cli::Notices& notices);
+                                           const cli::Notices& notices,
+                                           const ComparisonTap& tap = {});
 
 }  // namespace weir::main_program

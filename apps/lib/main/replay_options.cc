@@ -56,7 +56,7 @@ void add_replay_options(CLI::App& app, ReplayFlags& flags, cli::StreamOptions& o
                    "Run on the stored history of the input topics and print the results, without "
                    "changing anything")
           ->excludes("--read", "--load", "--follow", "--until-end", "--finish", "--partitions",
-                     "--console", "--http", "--listen", "--server-config", "--cluster-id");
+                     "--http", "--listen", "--server-config", "--cluster-id");
   app.add_option("--from-dir", options.from_dir,
                  "Read the input topics from a Kafka or Weir log directory, or from a bucket of "
                  "tiered topics, without modifying it")
