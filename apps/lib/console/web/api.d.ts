@@ -12,7 +12,9 @@ declare namespace Api {
   interface Info {
     version: string; program: string | null; log: { kind: string; name: string | null };
     authentication: string; user: string | null; restricted: boolean; writes: boolean; libraries: string[];
+    results: RunResult[] | null;
   }
+  interface RunResult { topic: string; stored: string | null }
 
   interface Finding {
     severity: "critical" | "warning" | "notice"; kind: string; text: string; advice: string | null;
@@ -76,7 +78,10 @@ declare namespace Api {
   }
   interface Reset { executed: boolean; offsets: (TopicPartition & { currentOffset: MaybeInt; newOffset: Int })[] }
 
-  interface Field { size: Int; format: string; text: string; truncated: boolean; error?: string; schemaId?: number }
+  interface Field {
+    size: Int; format: string; text: string; truncated: boolean; error?: string; schemaId?: number;
+    window?: { key: string; start: string; end: string | null };
+  }
   interface LogRecord {
     partition: number; offset: Int; timestamp: MaybeInt; key: Field | null; value: Field | null;
     headers: { name: string; value: Field | null }[]; headersOmitted: number;
@@ -88,6 +93,17 @@ declare namespace Api {
     next: string | null; tail: string | null; notices: Notice[]; retryAfterMs: number;
   }
   interface Produced extends TopicPartition { offset: Int }
+
+  type ChartKey = string | null;
+  type ChartPoint = [time: Int, value: number];
+  interface ChartTopic {
+    topic: string; windowed: boolean; records: Int; skipped: Int; offsetsLeft: Int; notices: string[];
+    lines: { key: ChartKey; values: Int; lateUpdates: Int; points: ChartPoint[] }[];
+  }
+  interface Chart {
+    complete: boolean; member: string | null; members: string[]; chosen: ChartKey[];
+    keys: { key: ChartKey; records: MaybeInt }[]; moreKeys: boolean; topics: ChartTopic[];
+  }
 
   interface SchemaSummary { subject: string; version: number; id: number; guid: string | null; schemaType: string }
   interface Schemas { subjects: SchemaSummary[]; complete: boolean }
@@ -101,6 +117,7 @@ declare namespace Api {
   interface LetterTopic extends LetterCounts { topic: string; complete: boolean; error: string | null }
   interface Reason extends LetterCounts {
     reason: string; errors: { errorClass: string | null; count: Int; errorMessage: string | null }[];
+    messages: (LetterCounts & { errorMessage: string })[];
   }
   interface Letter {
     partition: number; offset: Int; session: Session; reason: string; attempts: MaybeInt; errorClass: string | null;
@@ -114,6 +131,7 @@ declare namespace Api {
     targets: { topic: string; records: Int }[];
     heldLetters: { partition: number; offset: Int; session: Session; why: string }[];
   }
+  interface Discard { discarded: Int; sessions: Int; held: Int; kept: Int; executed: boolean; warnings: string[] }
 
   interface App {
     application: string; kind: "pipeline" | "sessions"; state: string; running: boolean; error: string | null;

@@ -5,9 +5,10 @@ import { endSession } from "./core/api.js";
 import { challenge, forgetToken } from "./core/credentials.js";
 import { h } from "./core/dom.js";
 import { isDisconnected, serverInfo } from "./core/resource.js";
-import { href, route } from "./core/router.js";
+import { href, redirect, route } from "./core/router.js";
 import { isDark, toggleTheme } from "./core/theme.js";
 import { keep } from "./core/view.js";
+import { chartsScreen } from "./screens/charts.js";
 import { deadLettersScreen } from "./screens/dead_letters.js";
 import { eventTimeScreen } from "./screens/event_time.js";
 import { groupsScreen } from "./screens/groups.js";
@@ -46,10 +47,31 @@ const SCREENS = [
   { section: "Applications", path: "dead-letters", title: "Dead letters", picture: "dead", show: deadLettersScreen },
   { section: "Log", path: "topics", title: "Topics", picture: "topic", show: topicsScreen },
   { section: "Log", path: "records", title: "Records", picture: "records", show: recordsScreen },
+  { section: "Log", path: "charts", title: "Charts", picture: "chart", show: chartsScreen },
   { section: "Log", path: "groups", title: "Groups", picture: "groups", show: groupsScreen },
   { section: "Log", path: "nodes", title: "Nodes", picture: "nodes", show: nodesScreen },
   { section: "Log", path: "schemas", title: "Schemas", picture: "schemas", show: schemasScreen },
 ];
+
+/**
+ * A finished run has nothing but its results.
+ * @param {Api.Info} info
+ */
+function screensOf({ results }) {
+  return results ? SCREENS.filter(({ path }) => path === "charts" || path === "records")
+    .map((screen) => ({ ...screen, section: "Results" })) : SCREENS;
+}
+
+/**
+ * On a narrow screen the navigation is one row, which scrolls.
+ * @param {HTMLElement} nav
+ */
+function revealCurrent(nav) {
+  const current = /** @type {HTMLElement | null} */ (nav.querySelector("[aria-current]"));
+  if (!current || nav.dataset.revealed === current.textContent) return;
+  nav.dataset.revealed = current.textContent ?? "";
+  nav.scrollLeft = current.offsetLeft - nav.offsetLeft - (nav.clientWidth - current.offsetWidth) / 2;
+}
 
 /**
  * @param {Api.Info} info
@@ -57,15 +79,16 @@ const SCREENS = [
  */
 function sidebar(info, current) {
   const item = (/** @type {Screen} */ screen) => h("li", null,
-    h("a", { "href": href([screen.path]), "aria-current": screen === current && "page" },
+    h("a", { "href": href([screen.path]), "aria-current": screen.path === current?.path && "page" },
       icon(screen.picture), screen.title));
-  const sections = [...new Set(SCREENS.map((screen) => screen.section))].map((section) => [
+  const screens = screensOf(info);
+  const sections = [...new Set(screens.map((screen) => screen.section))].map((section) => [
     section && h("h3", null, section),
-    h("ul", null, SCREENS.filter((screen) => screen.section === section).map(item)),
+    h("ul", null, screens.filter((screen) => screen.section === section).map(item)),
   ]);
   return h("div.sidebar", null, h("div", null,
     h("a.brand", { href: href([]) }, brand()),
-    h("nav", { "aria-label": "Screens" }, sections),
+    h("nav", { "aria-label": "Screens", "hook": revealCurrent }, sections),
     h("footer", null,
       info.program && h("p", null, h("strong", null, text(info.program))),
       info.log.name && h("p", { title: plain(info.log.name) }, text(info.log.name)),
@@ -89,7 +112,7 @@ function topbar(info, title) {
     index + 1 < all.length ? h("a", { href: href(path.slice(0, index + 1)) }, text(name)) : h("span", null, text(name)),
   ]);
   const [tone, status] = isDisconnected() ? ["critical", "Disconnected"] : isPaused ? ["warning", "Paused"]
-    : ["good", "Live"];
+    : ["good", info.results ? "Finished" : "Live"];
   /** @type {(label: string, onclick: () => void, ...content: Child[]) => Child} */
   const tool = (label, onclick, ...content) =>
     h("button.button.quiet", { "type": "button", "title": label, "aria-label": label, onclick }, content);
@@ -123,7 +146,10 @@ function frame(info) {
   // Nothing that one user has read may remain for the next.
   if (keep("user", () => info.user) !== info.user) location.reload();
   const { path } = route();
-  const screen = SCREENS.find((one) => one.path === (path[0] ?? ""));
+  if (info.results && path.length === 0) {
+    redirect(href(info.results.length === 1 ? ["charts", info.results[0].topic] : ["charts"]));
+  }
+  const screen = screensOf(info).find((one) => one.path === (path[0] ?? ""));
   const title = screen?.title ?? "Not found";
   const main = screenContent(screen, path.slice(1));
   document.title = plain([...path.slice(1).reverse(), title, "Weir"].join(" · "));

@@ -11,8 +11,9 @@ const INTERVAL_MS = 2000;
 /** The pause after a slow request is this many times its duration, which bounds the load on the server. */
 const REST_FACTOR = 3;
 const REST_MAX_MS = 15000;
+const CONTINUATION_MS = 100;
 
-/** @type {Set<Resource<unknown>>} */
+/** @type {Set<Resource<any>>} */
 const open = new Set();
 
 /** @template T */
@@ -23,6 +24,8 @@ export class Resource {
   error = null;
   /** False while `data` belongs to earlier parameters. */
   isCurrent = false;
+  /** @type {(data: T) => boolean} Whether the next request continues the work of this one, and so follows at once. */
+  isUnfinished = () => false;
 
   #path;
   #intervalMs;
@@ -75,7 +78,8 @@ export class Resource {
       redraw();
       const interval = this.error?.isTransient ? INTERVAL_MS : this.#intervalMs;
       if (interval === ONCE) return;
-      await nextTurn(Math.max(interval, Math.min(REST_FACTOR * (performance.now() - start), REST_MAX_MS)), signal);
+      const rest = Math.max(interval, Math.min(REST_FACTOR * (performance.now() - start), REST_MAX_MS));
+      await nextTurn(outcome.data && this.isUnfinished(outcome.data) ? CONTINUATION_MS : rest, signal);
     }
   }
 }

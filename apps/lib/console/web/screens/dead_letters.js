@@ -4,7 +4,7 @@ import { h } from "../core/dom.js";
 import { ABSENT, big, count, dateTime, timestamp } from "../core/format.js";
 import { SLOWLY, poll } from "../core/resource.js";
 import { href, hrefWith, route } from "../core/router.js";
-import { dialogButton, isOpen } from "../widgets/dialog.js";
+import { dialogButton } from "../widgets/dialog.js";
 import { queryForm, submitting } from "../widgets/form.js";
 import { icon } from "../widgets/icons.js";
 import { link, recordLink } from "../widgets/links.js";
@@ -14,7 +14,7 @@ import { inlineField, marker, sessionName, textBlock } from "../widgets/payload.
 import { integerColumn, selectable, table, textColumn } from "../widgets/table.js";
 import { sentence, text } from "../widgets/text.js";
 import { readRecord, recordId, recordParts } from "./record_panel.js";
-import { redriveDialog } from "./redrive_dialog.js";
+import { failureFields, repairDialog } from "./repair_dialog.js";
 
 const PAGE_SIZE = 50;
 const ERRORS_MAX = 3;
@@ -48,10 +48,13 @@ function reasonTable(reasons) {
   const { reason: chosen } = route().query;
   const open = (/** @type {Api.Reason} */ row) =>
     hrefWith({ reason: row.reason === chosen ? null : row.reason, cursor: null, record: null });
-  const errors = (/** @type {Api.Reason} */ row) => row.errors.slice(0, ERRORS_MAX).map((error) =>
-    h("p", null, text(error.errorMessage || error.errorClass || ABSENT), muted(` ×${count(error.count)}`)));
+  const errors = (/** @type {Api.Reason} */ row) => (row.messages.length > 0 ? row.messages
+    : row.errors.map((one) => ({ errorMessage: one.errorClass, total: one.count })))
+    .slice(0, ERRORS_MAX).map(({ errorMessage: error, total }) => h("p", null,
+      error ? link(hrefWith({ reason: null, error, cursor: null, record: null }), error) : ABSENT,
+      muted(` ×${count(total)}`)));
   return table({
-    id: "reasons", rows: reasons, key: (row) => row.reason, order: "-Pending", pageSize: 10,
+    id: "reasons", rows: reasons, key: (row) => row.reason, order: "-Pending", pageSize: 10, stacks: true,
     rowProps: (row) => selectable(open(row), row.reason === chosen),
     columns: [
       textColumn("Reason", (row) => row.reason, (reason, row) => link(open(row), reason || "(none)")),
@@ -63,9 +66,9 @@ function reasonTable(reasons) {
 
 /** @param {Api.Reason[]} reasons */
 function filters(reasons) {
-  const { form, apply } = queryForm(["reason", "state", "session"]);
+  const { form, apply } = queryForm(["reason", "error", "state", "session"]);
   return h("form.fields.spacer", { onsubmit: submitting(() => apply({ cursor: null, record: null })), role: "search" },
-    form.select("reason", "Reason", [["", "Any"], ...reasons.map((row) => row.reason).filter(Boolean)]),
+    failureFields(form, reasons),
     form.select("state", "State",
       [["", "Any"], ["pending", "Pending"], ["redriven", "Redriven"], ["discarded", "Discarded"]]),
     form.input("session", "Session", { "data-search": true }),
@@ -82,7 +85,7 @@ function letterCard({ letters, reasons, next }) {
   const { query } = route();
   const open = (/** @type {Api.Letter} */ letter) => hrefWith({ record: recordId(letter) });
   return card(null, null, table({
-    id: "letters", rows: letters, key: recordId, tools: filters(reasons),
+    id: "letters", rows: letters, key: recordId, tools: filters(reasons), stacks: true,
     rowProps: (letter) => selectable(open(letter), recordId(letter) === query.record),
     columns: [
       { title: "Time (UTC)", cell: (letter) => link(open(letter), dateTime(letter.timestamp)) },
@@ -107,6 +110,9 @@ function letterPanel({ topic, letters }, id) {
   const letter = letters.find((one) => recordId(one) === id);
   return panel("Dead letter", "record",
     letter && [
+      letter.state === "pending" && h("div.row", null,
+        dialogButton("redrive-one", "redo", "Redrive this one"),
+        dialogButton("discard-one", "close", "Discard this one")),
       facts({
         "State": stateBadge(letter.state),
         "Reason": text(letter.reason),
@@ -137,7 +143,7 @@ function letterDetails(page) {
         card(null, null, reasonTable(page.reasons)),
         h("div.split", null, letterCard(page), query.record && letterPanel(page, query.record)),
       ],
-    isOpen("redrive") && redriveDialog(page),
+    repairDialog(page),
   ];
 }
 
@@ -147,11 +153,11 @@ export function deadLettersScreen(topic) {
     return [heading("Dead letters", "Records that an application gave up on."),
       loaded(poll(["dead-letters"], {}, SLOWLY / 2), topicTable)];
   }
-  const { reason, state, session, cursor } = route().query;
-  const page = poll(["dead-letters", topic], { reason, state, session, cursor, limit: PAGE_SIZE }, SLOWLY);
+  const { reason, error, state, session, cursor } = route().query;
+  const page = poll(["dead-letters", topic], { reason, error, state, session, cursor, limit: PAGE_SIZE }, SLOWLY);
   return [
     heading(text(topic), link(href(["records", topic]), "Search its records"),
-      page.data && dialogButton("redrive", "redo", "Redrive")),
+      page.data && [dialogButton("redrive", "redo", "Redrive"), dialogButton("discard", "close", "Discard")]),
     loaded(page, letterDetails),
   ];
 }

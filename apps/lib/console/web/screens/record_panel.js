@@ -4,7 +4,7 @@ import { Action } from "../core/action.js";
 import { post } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { count, plural, timestamp } from "../core/format.js";
-import { ONCE, poll } from "../core/resource.js";
+import { ONCE, poll, serverInfo } from "../core/resource.js";
 import { keep } from "../core/view.js";
 import { dialog, dialogButton, isOpen } from "../widgets/dialog.js";
 import { recordLink } from "../widgets/links.js";
@@ -77,7 +77,7 @@ export function recordPanel(topic, { record: id, format, keyFormat, isolation })
       "Timestamp": `${timestamp(record.timestamp)} UTC`,
     }),
     recordParts(record),
-    h("div.row", null, dialogButton("resend", "redo", "Resend")),
+    !serverInfo().data?.results && h("div.row", null, dialogButton("resend", "redo", "Resend")),
     isOpen("resend") && resendDialog(topic, record),
   ]));
 }

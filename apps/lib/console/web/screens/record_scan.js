@@ -61,7 +61,7 @@ export class RecordScan {
   constructor(topic, position, filter) {
     this.#path = ["topics", topic, "records"];
     this.#position = position;
-    this.#filter = { ...filter, fieldBytes: FIELD_BYTES };
+    this.#filter = { fieldBytes: FIELD_BYTES, ...filter };
   }
 
   /** The offsets that a live tail has yet to read. */

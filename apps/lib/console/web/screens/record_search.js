@@ -1,6 +1,7 @@
 // The search form of the records screen, and the request that its parameters stand for.
 
 import { h } from "../core/dom.js";
+import { serverInfo } from "../core/resource.js";
 import { TIME_EXAMPLE, isoTime, queryForm, submitting } from "../widgets/form.js";
 import { icon } from "../widgets/icons.js";
 
@@ -9,9 +10,9 @@ import { icon } from "../widgets/icons.js";
 export const NUMBER_FORMATS = ["long", "integer", "short", "double", "float"];
 
 /** @type {Choice[]} */
-const FORMATS = [["", "Automatic"], ["text", "Text"], ["json", "JSON"], ["avro", "Avro"], ["protobuf", "Protobuf"],
-  ["hex", "Hex"], ...NUMBER_FORMATS];
-const KEY_FORMATS = [...FORMATS, "windowed<string>", "windowed<long>", "session_windowed<string>"];
+export const FORMATS = [["", "Automatic"], ["text", "Text"], ["json", "JSON"], ["avro", "Avro"],
+  ["protobuf", "Protobuf"], ["hex", "Hex"], ...NUMBER_FORMATS];
+export const KEY_FORMATS = [...FORMATS, "windowed<string>", "windowed<long>", "session_windowed<string>"];
 /** @type {Choice[]} */
 const STARTS = [["", "Newest"], ["oldest", "Oldest"], ["offset", "An offset"], ["time", "A time"]];
 /** @type {Choice[]} */
@@ -53,7 +54,7 @@ export function searchForm(again) {
   return h("form.card.search-form", { onsubmit, role: "search" },
     h("div.fields", null,
       form.input("contains", "Contains", { "placeholder": "Text to find; case matters", "data-search": true }),
-      form.select("start", "Start from", STARTS),
+      form.select("start", "Start from", serverInfo().data?.results ? STARTS.slice(0, -1) : STARTS),
       start === "offset" && form.input("at", "Offset", { required: true, inputmode: "numeric" }),
       start === "time" && form.input("at", "Time (UTC)", { required: true, placeholder: TIME_EXAMPLE }),
       form.input("partition", "Partitions", { placeholder: "All, or 0, 2, 5-9" }),

@@ -2,23 +2,32 @@
 
 import { h } from "../core/dom.js";
 import { big, bytes, count, plural, timestamp } from "../core/format.js";
+import { serverInfo } from "../core/resource.js";
 import { address, href, hrefWith, route, setQuery } from "../core/router.js";
 import { keep, redraw } from "../core/view.js";
 import { dialogButton, isOpen } from "../widgets/dialog.js";
+import { checkbox } from "../widgets/form.js";
 import { icon } from "../widgets/icons.js";
 import { link } from "../widgets/links.js";
 import { failure, skeleton } from "../widgets/loaded.js";
 import { banner, banners, card, empty, heading, muted } from "../widgets/parts.js";
-import { inlineField } from "../widgets/payload.js";
+import { inlineField, inlineText, marker } from "../widgets/payload.js";
 import { integerColumn, selectable, table } from "../widgets/table.js";
-import { sentence, text } from "../widgets/text.js";
+import { plain, sentence, text } from "../widgets/text.js";
 import { produceDialog } from "./produce_dialog.js";
+import { memberColumns, windowColumns } from "./record_columns.js";
+import { recordDownload } from "./record_download.js";
 import { recordId, recordPanel } from "./record_panel.js";
 import { RECORDS_MAX, RecordScan } from "./record_scan.js";
 import { searchForm, searchOf } from "./record_search.js";
 import { topicList } from "./topics.js";
 
+/** @typedef {import("../widgets/table.js").Column<Api.LogRecord>} Column */
+
 const ROWS_PER_PAGE = 250;
+const MEMBER_COLUMNS_MAX = 40;
+/** A value is divided into columns only if it has been read whole. */
+const MEMBER_FIELD_BYTES = 16384;
 
 /** Counts the searches that the user has started, since the same parameters can find newer records. */
 let searches = 0;
@@ -84,21 +93,60 @@ function nothing(scan, isFiltered) {
     : empty("records", "No records", "The chosen range is empty. Start a live tail to see records as they arrive.");
 }
 
+/** @param {string | undefined} json */
+function memberCell(json) {
+  if (json == null) return null;
+  return json === "null" ? marker("null") : inlineText(json.startsWith("\"") ? JSON.parse(json) : json);
+}
+
+/**
+ * @param {Api.LogRecord[]} records
+ * @param {boolean} hasMembers
+ * @returns {(Column | false)[]}
+ */
+function valueColumns(records, hasMembers) {
+  const { names, members } = memberColumns(hasMembers ? records : [], MEMBER_COLUMNS_MAX);
+  /** @type {(name: string) => Column} */
+  const column = (name) => ({
+    title: plain(name),
+    kind: [...members.values()].every((one) => /^(-?\d|null)/.test(one.get(name) ?? "0")) ? "number" : "names",
+    cell: (record) => memberCell(members.get(record)?.get(name)),
+  });
+  return [
+    ...names.map(column),
+    members.size < records.length &&
+      { title: "Value", kind: "wide", cell: (record) => !members.has(record) && inlineField(record.value) },
+  ];
+}
+
+/**
+ * @param {"start" | "end"} name
+ * @returns {Column}
+ */
+function windowColumn(name) {
+  return { title: `Window ${name}`, cell: ({ key }) => key?.window?.[name]?.replace("T", " ").replace(".000", "") };
+}
+
 /**
  * @param {RecordScan} scan
  * @param {Record<string, string>} query
  */
 function recordTable(scan, query) {
+  const hasMembers = query.columns === "true";
+  const hasObjects = scan.records.some(({ value }) => value?.text.trimStart().startsWith("{"));
   const open = (/** @type {Api.LogRecord} */ record) => hrefWith({ record: recordId(record) });
   return table({
-    id: "records", rows: scan.records, key: recordId, pageSize: ROWS_PER_PAGE,
+    id: "records", rows: scan.records, key: recordId, pageSize: ROWS_PER_PAGE, stacks: true,
+    tools: (hasMembers || hasObjects) &&
+      checkbox("Members as columns", hasMembers, (checked) => setQuery({ "columns": checked, "records.page": null })),
     rowProps: (record) => selectable(open(record), recordId(record) === query.record),
     columns: [
       !query.record && { title: "Timestamp (UTC)", cell: (record) => muted(timestamp(record.timestamp)) },
       { title: "Partition", kind: "number", cell: (record) => record.partition },
       { title: "Offset", kind: "number", cell: (record) => link(open(record), count(record.offset)) },
-      { title: "Key", kind: "names", cell: (record) => inlineField(record.key) },
-      { title: "Value", kind: "wide", cell: (record) => inlineField(record.value) },
+      { title: "Key", kind: "names", cell: ({ key }) => (key?.window ? inlineText(key.window.key) : inlineField(key)) },
+      ...windowColumns(scan.records).filter((name) => name === "start" || !query.record).map(windowColumn),
+      ...valueColumns(scan.records, hasMembers),
     ],
     empty: nothing(scan, query.key != null || query.contains != null),
   });
@@ -127,6 +175,13 @@ function longOffer({ records }) {
     banner("info", "Each value has 8 binary bytes. ", link(hrefWith({ format: "long" }), "Show them as long"));
 }
 
+/** @param {RecordScan} scan */
+function timeHint({ ranges, found }) {
+  return found > 0 && [...ranges.values()].every((range) => range.from === range.logStart) &&
+    banner("info", sentence("This time skips no record. It is compared with their timestamps, which after `--load` are "
+      + "the time of loading. To select by event time, run the program with `--replay --from-time`."));
+}
+
 /**
  * @param {RecordScan} scan
  * @param {Record<string, string>} query
@@ -138,6 +193,7 @@ function results(scan, query) {
     scan.error?.status === 0 && !scan.isFollowing && banner("critical", scan.error.message),
     banners("warning", scan.notices.map((notice) => notice.message)),
     !query.format && longOffer(scan),
+    query.start === "time" && timeHint(scan),
     card(null, null, summary(scan, !query.start), recordTable(scan, query), footer(scan)));
 }
 
@@ -145,7 +201,11 @@ function results(scan, query) {
 export function recordsScreen(topic) {
   if (topic == null) return [heading("Records", "Choose a topic to search or follow."), topicList("records")];
   const { query } = route();
-  const { position, filter } = searchOf(query);
+  const search = searchOf(query);
+  const { position } = search;
+  const filter = { ...search.filter, ...(query.columns === "true" && { fieldBytes: MEMBER_FIELD_BYTES }) };
+  const download = recordDownload(topic, search);
+  const isRun = serverInfo().data?.results != null;
   const isLive = query.live === "true" && !query.start;
   const scan = keep(`scan ${searches} ${address([topic], { ...position, ...filter })}`, () => {
     const started = new RecordScan(topic, position, filter);
@@ -158,11 +218,17 @@ export function recordsScreen(topic) {
     setQuery({ "live": !scan.isFollowing, "start": null, "at": null, "records.page": null });
   };
   return [
-    heading(text(topic), link(href(["topics", topic]), "Partitions, consumers and settings"),
-      h("button.button", { "type": "button", "aria-pressed": `${scan.isFollowing}`, "onclick": toggle },
-        icon(scan.isFollowing ? "pause" : "play"), "Live tail"),
-      dialogButton("produce", "plus", "Produce")),
+    heading(text(topic), !isRun && link(href(["topics", topic]), "Partitions, consumers and settings"),
+      h("a.button", { href: href(["charts", topic], { format: query.format, keyFormat: query.keyFormat }) },
+        icon("chart"), "Chart"),
+      download.button,
+      !isRun && [
+        h("button.button", { "type": "button", "aria-pressed": `${scan.isFollowing}`, "onclick": toggle },
+          icon(scan.isFollowing ? "pause" : "play"), "Live tail"),
+        dialogButton("produce", "plus", "Produce"),
+      ]),
     searchForm(searchAgain),
+    download.outcome,
     h("div.split", null, results(scan, query), query.record && recordPanel(topic, query)),
     isOpen("produce") && produceDialog(topic),
   ];

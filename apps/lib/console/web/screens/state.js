@@ -1,10 +1,10 @@
 // The stores of a pipeline, and lookups by key, range and window.
 
 import { h } from "../core/dom.js";
-import { ABSENT, bytes, capitalize, dateTime, duration, plural, timestamp, words } from "../core/format.js";
+import { ABSENT, bytes, capitalize, count, dateTime, duration, plural, timestamp, words } from "../core/format.js";
 import { ONCE, poll } from "../core/resource.js";
 import { href, hrefWith, route } from "../core/router.js";
-import { TIME_EXAMPLE, isoTime, queryForm, submitting } from "../widgets/form.js";
+import { TIME_EXAMPLE, epochTime, queryForm, submitting } from "../widgets/form.js";
 import { icon } from "../widgets/icons.js";
 import { commaList, link, topicLink } from "../widgets/links.js";
 import { loaded, skeleton } from "../widgets/loaded.js";
@@ -47,8 +47,12 @@ function storeTable({ application, stores, coverage }) {
       coverage.live && textColumn("Status", status, stateBadge),
       { title: "Changelog", cell: (store) => (store.changelogTopic ? topicLink(store.changelogTopic) : ABSENT) },
       integerColumn("Retention", (store) => store.retentionMs, duration),
-      { ...integerColumn("Entries", (store) => store.entries), help: "In memory; a checkpoint can hold more" },
-      integerColumn("Memory", (store) => store.memoryBytes, bytes),
+      {
+        ...integerColumn("In memory", (store) => store.entries, (entries, store) =>
+          [count(entries), entries != null && store.retentionMs != null && muted(" with expired")]),
+        help: "Entries in memory. A checkpoint can hold more, and expired ones count until their segment is dropped",
+      },
+      integerColumn("Size", (store) => store.memoryBytes, bytes),
     ],
     empty: empty("store", "No stores", "This application keeps no state."),
   });
@@ -129,10 +133,8 @@ function lookupForm(store, again) {
 /** @param {Api.Store} store */
 function requestOf(store) {
   const { query } = route();
-  const milliseconds = (/** @type {string} */ typed) =>
-    (/^\d{4}-\d\d-\d\d/.test(typed) ? Date.parse(isoTime(typed)) || typed : typed);
   const given = parametersOf(store).filter((name) => name in query)
-    .map((name) => [name, name.endsWith("Time") ? milliseconds(query[name]) : query[name]]);
+    .map((name) => [name, name.endsWith("Time") ? epochTime(query[name]) : query[name]]);
   const next = Object.keys(query).filter((name) => name.startsWith(NEXT))
     .map((name) => [name.slice(NEXT.length), query[name]]);
   return { ...Object.fromEntries([...given, ...next]), limit: PAGE_SIZE };
@@ -168,10 +170,13 @@ function rowCard(store, { rows, next, complete, source, instance }) {
   const origin = source === "changelog" ? "From the checkpoint and the changelog" : owner
     ? [owner.local ? "From this instance" : ["From ", text(owner.address ?? owner.instance)],
       store.owners.length > 1 && [", partitions ", commaList(owner.partitions, String, 8)]] : null;
+  const expiry = store.retentionMs != null && "Entries expire after the store's retention of "
+    + `${duration(store.retentionMs)} in event time. Older results are only in the output topics.`;
   return [
     !complete && banner("warning", "Other instances have further partitions of this store. Choose one to scan it."),
     h("div.split", null, card(plural(rows.length, "entry", "entries"), muted(origin), table({
-      id: "entries", rows, key: rowId, rowProps: (row) => selectable(open(row), row === selected),
+      id: "entries", rows, key: rowId, stacks: true,
+      rowProps: (row) => selectable(open(row), row === selected),
       columns: [
         { title: "Key", kind: "names", cell: (row) => h("a", { href: open(row) }, inlineText(row.key)) },
         rows.some((row) => row.start != null) && { title: "Start (UTC)", cell: (row) => dateTime(row.start) },
@@ -179,8 +184,9 @@ function rowCard(store, { rows, next, complete, source, instance }) {
         { title: "Value", kind: "wide", cell: (row) => [row.truncated && marker("truncated"), inlineText(row.value)] },
         !selected && { title: "Timestamp (UTC)", cell: (row) => muted(timestamp(row.timestamp)) },
       ],
-      empty: empty("search", "No entries", "key" in query ? "Nothing is stored for this key." : "This range is empty."),
-    }), (isLater || following) && h("footer.row.padded", null,
+      empty: empty("search", "No entries",
+        ["key" in query ? "Nothing is stored for this key. " : "This range is empty. ", expiry]),
+    }), rows.length > 0 && expiry && h("footer.note", null, expiry), (isLater || following) && h("footer.row.padded", null,
       isLater && h("a.button", { href: hrefWith(firstPage()) }, "First page"),
       following && h("a.button", { href: hrefWith({ ...firstPage(), ...following }) }, "Next page"))),
     selected && rowPanel(selected)),

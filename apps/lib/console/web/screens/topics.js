@@ -3,7 +3,7 @@
 import { h } from "../core/dom.js";
 import { atLeast, bytes, compact, count, plural, rate } from "../core/format.js";
 import { rateOf, ratePoints, track } from "../core/history.js";
-import { poll } from "../core/resource.js";
+import { poll, serverInfo } from "../core/resource.js";
 import { href, route, setQuery } from "../core/router.js";
 import { chart, sparkline } from "../widgets/chart.js";
 import { checkbox } from "../widgets/form.js";
@@ -34,8 +34,24 @@ function health(topic) {
   return badge("good", "Online");
 }
 
-/** @param {"topics" | "records"} screen The one that the names link to. */
+/**
+ * @param {string} screen
+ * @param {Api.RunResult[]} results
+ */
+function resultList(screen, results) {
+  const rows = results.flatMap(({ topic, stored }) => (stored && screen === "records" ? [topic, stored] : [topic]));
+  return card(null, null, table({
+    id: "results", rows, key: (name) => name,
+    columns: [textColumn("Result", (name) => name, (name) => link(href([screen, name]), name))],
+    empty: empty("topic", "No results",
+      sentence("The program has no output topic. Show a store with `--print-store`.")),
+  }));
+}
+
+/** @param {"topics" | "records" | "charts"} screen The one that the names link to. */
 export function topicList(screen) {
+  const results = serverInfo().data?.results;
+  if (results) return resultList(screen, results);
   const internal = route().query.internal === "true";
   /** @type {import("../core/resource.js").Resource<Api.Topics>} */
   const topics = poll(["topics"], { ...serverPage("topics"), internal });

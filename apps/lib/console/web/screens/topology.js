@@ -8,7 +8,7 @@ import { SLOWLY, poll } from "../core/resource.js";
 import { href, hrefWith, route } from "../core/router.js";
 import { link, partitionLink, partitionName } from "../widgets/links.js";
 import { loaded, skeleton } from "../widgets/loaded.js";
-import { banner, banners, card, meter, muted, stats, tabs, toned } from "../widgets/parts.js";
+import { banner, banners, card, meter, missingLibrary, muted, stats, tabs, toned } from "../widgets/parts.js";
 import { integerColumn, selectable, table, textColumn } from "../widgets/table.js";
 import { sentence } from "../widgets/text.js";
 import { applicationScreen, coverageNote } from "./application.js";
@@ -147,6 +147,8 @@ function topologyDetails(topology, times) {
     banners("critical", [topology.error, ...topology.problems]),
     delays(live),
     totals(live),
+    dagre.state === "missing" && missingLibrary("dagre", "graph"),
+    nodes.length > GRAPH_NODES_MAX && banner("info", `A graph is drawn for at most ${GRAPH_NODES_MAX} operators.`),
     tabs(
       dagre.state !== "missing" && nodes.length > 0 && nodes.length <= GRAPH_NODES_MAX &&
         { name: "Graph", content: () => withPanel(dagre.api ? topologyGraph(dagre.api, live) : skeleton()) },

@@ -50,13 +50,23 @@ function configuration(label) {
 }
 
 /**
- * The canvas carries the theme's colors in properties that have no visible effect on it.
+ * Colors the axes. The canvas carries the theme's colors in properties that have no visible effect on it.
+ * @param {any} plot
+ */
+export function applyTheme(plot) {
+  const { color, borderTopColor, fontFamily } = getComputedStyle(plot.canvas);
+  const { x, y } = plot.options.scales;
+  x.grid.borderColor = x.grid.color = y.grid.color = borderTopColor;
+  x.ticks.color = y.ticks.color = color;
+  x.ticks.font = y.ticks.font = { family: fontFamily, size: 11 };
+}
+
+/**
  * @param {any} plot
  * @param {Point[]} points
  */
 function paint(plot, points) {
-  const { color, borderTopColor, outlineColor, fontFamily } = getComputedStyle(plot.canvas);
-  const { x, y } = plot.options.scales;
+  const { outlineColor } = getComputedStyle(plot.canvas);
   const end = points.at(-1)?.x ?? Date.now();
   Object.assign(plot.data.datasets[0], {
     data: points,
@@ -64,10 +74,8 @@ function paint(plot, points) {
     backgroundColor: outlineColor.replace("rgb(", "rgba(").replace(")", ", 0.1)"),
     pointRadius: points.length === 1 ? 2 : 0,
   });
-  Object.assign(x, { min: Math.min(points[0]?.x ?? end, end - SPAN_MIN_MS), max: end });
-  x.grid.borderColor = y.grid.color = borderTopColor;
-  x.ticks.color = y.ticks.color = color;
-  x.ticks.font = y.ticks.font = { family: fontFamily, size: 11 };
+  Object.assign(plot.options.scales.x, { min: Math.min(points[0]?.x ?? end, end - SPAN_MIN_MS), max: end });
+  applyTheme(plot);
   plot.update();
 }
 

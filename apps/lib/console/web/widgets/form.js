@@ -114,6 +114,15 @@ export function isoTime(typed) {
   return found ? `${found[1]}T${found[2] ?? "00:00"}${found[3] ?? ":00"}Z` : typed.trim();
 }
 
+/**
+ * The same as milliseconds since 1970.
+ * @param {string} typed
+ */
+export function epochTime(typed) {
+  const time = /^\d{4}-\d\d-\d\d/.test(typed) ? Date.parse(isoTime(typed)) : NaN;
+  return Number.isNaN(time) ? typed : time;
+}
+
 export const TIME_EXAMPLE = "YYYY-MM-DD hh:mm:ss";
 
 /**

@@ -45,3 +45,28 @@ export function prettyJson(source) {
     return h(`span.json-${kind}`, null, text(token));
   });
 }
+
+/**
+ * The members of an object, each as JSON text. Null for any other text, and if a name is repeated.
+ * @param {string} source
+ */
+export function jsonMembers(source) {
+  if (!/^\s*\{/.test(source) || !isJson(source)) return null;
+  /** @type {Map<string, string>} */
+  const members = new Map();
+  /** @type {string[]} */
+  let member = [];
+  let depth = 0;
+  for (const token of source.match(TOKEN)?.slice(1) ?? []) {
+    if (depth > 0 || (token !== "," && token !== "}")) {
+      depth += Number(token === "{" || token === "[") - Number(token === "}" || token === "]");
+      member.push(token);
+    } else if (member.length > 0) {
+      const name = JSON.parse(member[0]);
+      if (members.has(name)) return null;
+      members.set(name, member.slice(2).join(""));
+      member = [];
+    }
+  }
+  return members;
+}

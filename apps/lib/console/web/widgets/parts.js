@@ -99,6 +99,15 @@ export function banners(tone, messages) {
 }
 
 /**
+ * @param {string} library
+ * @param {string} picture What it would draw.
+ */
+export function missingLibrary(library, picture) {
+  return banner("info", sentence(`The ${picture} needs ${library}, which this program lacks or the browser could not `
+    + "load. Run `scripts/setup --console` in Weir's sources, and build again."));
+}
+
+/**
  * @param {import("./icons.js").IconName} name
  * @param {string} title
  * @param {Child} explanation

@@ -32,6 +32,7 @@ import { text } from "./text.js";
  * @property {Child} [tools] Further controls beside the filter.
  * @property {Child} [empty]
  * @property {number} [pageSize]
+ * @property {boolean} [stacks] On a narrow screen, each row becomes a block of labeled cells.
  * @property {number} [total] Set if the server filters and pages the rows, as `serverPage` asks it to. They can then be
  *   sorted only if they fit on one page.
  */
@@ -192,10 +193,11 @@ export function table(options) {
   const order = isSortable ? query[`${id}.sort`] ?? options.order ?? "" : "";
   const { rows, page, pageSize, total } = visibleRows(options, columns, filter, order);
   const body = rows.map((row) => h("tr", { key: options.key(row), ...options.rowProps?.(row) },
-    columns.map((column) => h("td", { key: column.title, class: column.kind }, column.cell(row)))));
+    columns.map((column) =>
+      h("td", { "key": column.title, "class": column.kind, "data-label": column.title }, column.cell(row)))));
   const nothing = filter ? h("p.note", null, "Nothing matches “", text(filter), "”.")
     : options.empty ?? h("p.note", null, "None.");
-  return h("div.table", { "key": id, "data-table": id },
+  return h("div.table", { "key": id, "data-table": id, "class": options.stacks && "stacks" },
     (search || options.tools) && h("div.toolbar", null, search && filterBox(id, filter), options.tools),
     total === 0 ? nothing : h("div.scroll", { key: "rows" }, h("table", { "aria-label": id.replaceAll("-", " ") },
       h("thead", null, h("tr", null, columns.map((column) => heading(id, column, order)))), h("tbody", null, body))),
