@@ -22,6 +22,10 @@ class Redrive {
   Redrive(Backend& log, const RedriveOptions& options, const OnRedrive& on_redrive)
       : options_(options),
         on_redrive_(on_redrive),
+        of_any_reason_{.session = {},
+                       .reason = {},
+                       .error = options.filter.error,
+                       .record = options.filter.record},
         routes_(log, options.target, options.on_warning),
         sender_(log, options.topic, routes_) {}
 
@@ -43,12 +47,11 @@ class Redrive {
 
  private:
   Status take(const StoredDeadLetter& letter) {
-    const bool is_wanted = options_.filter.matches(letter);
     if (letter.is_redriven || letter.is_discarded) {
-      result_.already += is_wanted ? 1U : 0U;
+      result_.already += of_any_reason_.matches(letter) ? 1U : 0U;
       return {};
     }
-    if (!is_wanted) {
+    if (!options_.filter.matches(letter)) {
       hold(letter);
       return {};
     }
@@ -169,6 +172,7 @@ class Redrive {
 
   const RedriveOptions& options_;
   const OnRedrive& on_redrive_;
+  const DeadLetterFilter of_any_reason_;  // what RedriveResult::already counts
   RedriveRoutes routes_;
   RedriveSender sender_;
   std::unordered_set<std::string> held_sessions_;

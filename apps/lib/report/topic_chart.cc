@@ -81,7 +81,9 @@ bool is_outage(const ScanNotice& notice) {
 }  // namespace
 
 TopicChart::TopicChart(ChartQuery query)
-    : query_(std::move(query)), drawn_(query_.keys.value_or(std::vector<ChartKey>())) {
+    : query_(std::move(query)),
+      drawn_(query_.keys.value_or(std::vector<ChartKey>())),
+      member_(query_.member) {
   for (RecordFormats formats : query_.topics) {
     formats.field_bytes_max = kChartValueBytesMax;
     formats.headers_max = 0;
@@ -91,11 +93,12 @@ TopicChart::TopicChart(ChartQuery query)
 
 Status TopicChart::advance(const ScanEnvironment& environment) {
   const Duration share = Duration(std::chrono::seconds(1)) / std::ssize(sources_);
-  for (Source& source : sources_) {
+  // By index, because a page can reset the sources.
+  for (std::size_t i = 0; i < sources_.size(); ++i) {  // NOLINT(modernize-loop-convert)
     const MonotonicTime deadline = system_clock().monotonic() + share;
     bool has_more = true;
     do {
-      WEIR_TRY_ASSIGN(has_more, read_page(environment, source));
+      WEIR_TRY_ASSIGN(has_more, read_page(environment, sources_[i]));
     } while (has_more && system_clock().monotonic() < deadline && !environment.is_stopping());
   }
   return {};
@@ -111,8 +114,8 @@ Result<bool> TopicChart::read_page(const ScanEnvironment& environment, Source& s
   if (std::ranges::any_of(page.notices, [](const ScanNotice& notice) {
         return notice.kind == "recreated" || notice.kind == "truncated";
       })) {
-    source = {source.formats};  // its lines have values that no longer exist
-    return true;
+    *this = TopicChart(query_);  // it has values that no longer exist
+    return false;
   }
   for (const ShownRecord& record : page.records) {
     take(record, source);
@@ -182,11 +185,11 @@ std::optional<double> TopicChart::number_of(const Field& value) {
       members_.push_back(number.name);
     }
   }
-  if (!query_.member && !numbers.empty()) {
-    query_.member = std::ranges::min_element(numbers, {}, &NumberMember::is_quoted)->name;
+  if (!member_ && !numbers.empty()) {
+    member_ = std::ranges::min_element(numbers, {}, &NumberMember::is_quoted)->name;
   }
   const auto found = std::ranges::find_if(
-      numbers, [this](const NumberMember& number) { return number.name == query_.member; });
+      numbers, [this](const NumberMember& number) { return number.name == member_; });
   return found == numbers.end() ? std::nullopt : std::optional(found->value);
 }
 
@@ -213,7 +216,7 @@ Json TopicChart::json() const {
     return Json{{"key", or_null(entry.first)}, {"records", wide(entry.second)}};
   };
   return {{"complete", std::ranges::all_of(sources_, &Source::is_complete)},
-          {"member", or_null(query_.member)},
+          {"member", or_null(member_)},
           {"members", members_},
           {"chosen", array_of(drawn_, [](const ChartKey& key) { return or_null(key); })},
           {"keys", array_of(keys_, key_json)},

@@ -63,6 +63,7 @@ class TopicChart {
   ChartQuery query_;
   std::vector<Source> sources_;
   std::vector<ChartKey> drawn_;
+  std::optional<std::string> member_;
   std::map<ChartKey, std::uint64_t> keys_;  // with their number of records
   bool has_more_keys_ = false;
   std::vector<std::string> members_;

@@ -124,7 +124,7 @@ function valueColumns(records, hasMembers) {
  * @returns {Column}
  */
 function windowColumn(name) {
-  return { title: `Window ${name}`, cell: ({ key }) => key?.window?.[name]?.replace("T", " ").replace(".000", "") };
+  return { title: `Window ${name}`, cell: ({ key }) => key?.window?.[name]?.replace("T", " ") };
 }
 
 /**

@@ -68,7 +68,7 @@ const REPAIRS = {
   },
   discard: {
     verb: "Discard", done: "discarded", outcome: discardOutcome,
-    purpose: "No redrive sends a discarded record, and this cannot be undone. It stays in the dead-letter topic.",
+    purpose: "A discarded record stays in the dead-letter topic, but no redrive sends it. This cannot be undone.",
   },
 };
 
@@ -117,7 +117,7 @@ export function repairDialog({ topic, reasons }) {
     : `${verb} all`;
   const step = !result ? { label: "Preview", writes: false, run: () => run(false) }
     : isDone ? null : { label, writes: true, run: () => run(true) };
-  const title = [`${verb} `, isOne && text(`offset ${offset} of partition ${partition} in `), text(topic)];
+  const title = text(`${verb} ${isOne ? `offset ${offset} of partition ${partition}` : "dead letters"} in ${topic}`);
   return dialog({ title, action, step },
     h("p.muted", null, purpose),
     !isOne && h("div.fields", null, failureFields(form, reasons),

@@ -49,7 +49,7 @@ function storeTable({ application, stores, coverage }) {
       integerColumn("Retention", (store) => store.retentionMs, duration),
       {
         ...integerColumn("In memory", (store) => store.entries, (entries, store) =>
-          [count(entries), entries != null && store.retentionMs != null && muted(" with expired")]),
+          [count(entries), entries != null && store.retentionMs != null && muted(" including expired")]),
         help: "Entries in memory. A checkpoint can hold more, and expired ones count until their segment is dropped",
       },
       integerColumn("Size", (store) => store.memoryBytes, bytes),

@@ -21,6 +21,8 @@ const TICK_PIXELS = 90;
 const DRAG_PIXELS_MIN = 8;
 /** A line with at most this many points shows each as a dot. */
 const DOTTED_MAX = 60;
+/** A denser line can fill an area, and must not hide the others. */
+const OPAQUE_MAX = 400;
 
 /** @param {number} index */
 export function lineColor(index) {
@@ -94,7 +96,8 @@ function configuration() {
  */
 function paint(plot, lines) {
   plot.data.datasets = lines.map(({ label, color, isDashed, points }) => ({
-    label, data: points, borderColor: color, backgroundColor: isDashed ? "transparent" : color,
+    label, data: points, borderColor: points.length > OPAQUE_MAX ? `${color}99` : color,
+    backgroundColor: isDashed ? "transparent" : color,
     borderWidth: 1.5, borderJoinStyle: "round", borderDash: isDashed ? [4, 3] : [],
     pointRadius: points.length > DOTTED_MAX ? 0 : isDashed ? 4 : 2,
   }));
