@@ -24,7 +24,8 @@ POLICY = ("default-src 'none'; script-src 'self'; style-src 'self'; connect-src 
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
 WRITES = {"topics/orders/records": {"value": "x"},
           "groups/billing/reset": {"to": "earliest", "execute": True},
-          "dead-letters/shipments.dlq/redrive": {"execute": True}}
+          "dead-letters/shipments.dlq/redrive": {"execute": True},
+          "dead-letters/shipments.dlq/discard": {"execute": True}}
 
 
 def demo_paths(route):
@@ -194,6 +195,8 @@ class Users(ConsoleCase):
                     self.assert_refused(console.request(path, body, auth=reader), 403, "UNAUTHORIZED")
         self.assertEqual(console.topics(auth=reader), ["orders"])
         self.assertIn("berlin", console.request("topics/orders/records", auth=reader).text)
+        console.get("topics/orders/chart?compare=shipments", auth=admin)
+        self.assert_refused(console.request("topics/orders/chart?compare=shipments", auth=reader), 403, "UNAUTHORIZED")
         self.assertNotIn("billing", console.request("topics/orders", auth=reader).text)
         self.assertEqual(console.get("groups/billing", auth=viewer)["lag"], "25")
         self.assertEqual(console.get("dead-letters/shipments.dlq", auth=admin)["pending"], "5")

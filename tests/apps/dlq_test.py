@@ -4,9 +4,13 @@ import subprocess
 import unittest
 
 import serve_test
-from support import TIMEOUT, Case
+from support import GPL, TIMEOUT, Case
 
 REDRIVES = "travel-bot-chat-redrive"
+
+
+def place_of(letter):
+    return "--partition", str(letter["partition"]), "--offset", str(letter["offset"])
 
 
 class Letters(Case):
@@ -38,7 +42,7 @@ class Letters(Case):
 
     def test_show_has_the_record_and_its_headers(self):
         letter = self.letters[-1]
-        place = ("--partition", str(letter["partition"]), "--offset", str(letter["offset"]))
+        place = place_of(letter)
         text = self.weir("dlq", "show", "chat.dlq", *place).decode()
         for part in (f"key        {letter['session']}", "%$#!", "__session.dlq.event.id = " + letter["eventId"],
                      "__session.dlq.reason = permanent", "redriven   no"):
@@ -74,7 +78,37 @@ class Letters(Case):
         self.redrive("--execute", "--group", "travel-bot", "--to-source")
         self.assertEqual(len(self.weir("consume", "chat").splitlines()), before + len(self.letters))
 
+    def test_one_record_or_those_with_one_error_are_redriven_or_discarded(self):
+        first = self.letters[0]
+        later = next(one for index, one in enumerate(self.letters)
+                     if one["session"] != first["session"]
+                     and one["session"] in [earlier["session"] for earlier in self.letters[:index]])
+        result = self.redrive(*place_of(later), "--execute")
+        self.assertEqual((result["redriven"], result["held"]), (0, 1))
+        self.assertIn("redrive or discard that one first", self.stderr)
+        self.assertEqual(self.redrive(*place_of(first), "--execute")["redriven"], 1)
+        self.assertIn(b"1 record would be", self.weir("dlq", "discard", "chat.dlq", *place_of(later)))
+        self.weir("dlq", "discard", "chat.dlq", *place_of(later), "--execute")
+        self.assertEqual(self.list(), [{**one, "redriven": one == first, "discarded": one == later}
+                                       for one in self.letters])
+        self.assertEqual(len(self.weir("consume", REDRIVES).splitlines()), 1)
+
+        message = first["errorMessage"]
+        alike = [one for one in self.letters if one["errorMessage"] == message and one not in (first, later)]
+        self.assertGreater(len(alike), 0)
+        self.assertEqual(len(self.list("--error", first["errorClass"])), len(self.letters))
+        self.assert_fails(3, "whole error message", arguments=("dlq", "discard", "chat.dlq", "--error", message[:-1]))
+        self.weir("dlq", "discard", "chat.dlq", "--error", message, "--execute")
+        self.assertEqual([one["discarded"] for one in self.list()], [one in (later, *alike) for one in self.letters])
+
+    def test_a_missing_name_lists_the_choices_and_the_status_names_the_command(self):
+        self.assert_fails(2, f"chat.dlq ({len(self.letters)} pending)", arguments=("dlq", "list"))
+        self.assertIn(b"weir dlq redrive chat.dlq --execute", self.weir("status", code=1))
+        self.word_count(GPL)
+        self.assert_fails(2, "its stores: counts", arguments=("state", "scan", "word-count"))
+
     def test_mistakes(self):
+        self.assert_fails(2, "--offset requires --partition", arguments=("dlq", "redrive", "chat.dlq", "--offset", "1"))
         self.assert_fails(3, "nobody", arguments=("dlq", "list", "nobody"))
         self.assert_fails(3, "no record at offset 99999",
                           arguments=("dlq", "show", "chat.dlq", "--partition", "0", "--offset", "99999"))
@@ -103,6 +137,30 @@ class Quarantine(Case):
         self.assertEqual(len(self.weir("consume", REDRIVES).splitlines()), sessions)
         self.assertTrue(all(letter["discarded"] and not letter["redriven"] for letter in dlq("list")))
         self.assertEqual(dlq("redrive", "--execute")[0]["redriven"], 0)
+
+    def test_a_selection_gives_up_a_quarantine_only_from_its_first_record_on(self):
+        self.run_program("chat_sessions", "--quiet", "--sessions", "20", "--messages", "400", "--fail-rate", "0",
+                         "--nonsense-rate", "0.05", "--quarantine")
+
+        def dlq(verb, *arguments):
+            output = self.weir("dlq", verb, "chat.dlq", "-o", "json", *arguments)
+            return [json.loads(line) for line in output.splitlines()]
+
+        def discard(*arguments):
+            return [dlq("discard", *arguments)[0][name] for name in ("discarded", "sessions", "kept")]
+
+        letters = dlq("list")
+        behind = next(one for one in letters if one["reason"] == "quarantined")
+        own = [one for one in letters if one["session"] == behind["session"]]
+        heads = sum(one["reason"] == "permanent" for one in letters)
+        self.assertEqual(discard("--reason", "permanent"), [heads, heads, 0])
+        self.assertEqual(discard("--reason", "quarantined", "--execute"), [0, 0, len(letters) - heads])
+        self.assertEqual(discard(*place_of(behind), "--execute"), [0, 0, 1])
+        self.assertIn("stays in quarantine", self.stderr)
+        self.assertEqual(dlq("list"), letters)
+        self.weir("dlq", "discard", "chat.dlq", *place_of(own[0]), "--execute")
+        self.assertEqual(dlq("list"), [{**one, "discarded": one == own[0], "redriven": one in own[1:]} for one in letters])
+        self.assertEqual(len(self.weir("consume", REDRIVES).splitlines()), 1)
 
 
 class Reset(Case):

@@ -102,6 +102,9 @@ class Screens(DemoCase):
         self.addCleanup(self.driver.execute_cdp_cmd, "Network.setBlockedURLs", {"urls": []})
         self.go("topology/sales")
         self.until(lambda: ["paid-orders", "30", "28"] in self.rows("operators", "Operator", "In", "Out"))
+        self.see(".banner", "The graph needs dagre")
+        self.go("charts/orders")
+        self.see(".banner", "The chart needs Chart.js")
         self.go("groups/billing")
         self.until(lambda: self.rows("lag-in-records", "Value")[:1], [["25"]])
 
@@ -197,6 +200,48 @@ class Interaction(DemoCase):
 
 class Writes(DemoCase):
     flags = ("--console-allow-writes",)
+
+    def test_one_dead_letter_or_those_with_one_error_are_repaired(self):
+        def states():
+            return {one["session"]: one["state"] for one in self.console.get("dead-letters/failed.dlq")["letters"]}
+
+        def letter(session, error):
+            facts = {"topic": "notes", "partition": "0", "reason": "permanent", "error.message": error}
+            return {"key": session, "value": "v", "headers": [[f"__session.dlq.{name}", facts[name]] for name in facts]}
+
+        for topic in ("notes", "failed.dlq"):
+            self.weir("topic", "create", topic)
+        self.produce("failed.dlq", letter("a", MARKUP), letter(MARKUP, "busy"), letter("c", MARKUP), letter("d", "busy"),
+                     letter("e", "busy again"), letter("f", "busy again"))
+        self.go("dead-letters/failed.dlq")
+        self.click(MARKUP, '[data-table="reasons"]')
+        self.see_rows("letters", ("Session", "Error"), [["a", MARKUP], ["c", MARKUP]])
+        self.click("Discard")
+        self.click("Preview")
+        self.see_stats({"To give up": "2"})
+        self.assertEqual(set(states().values()), {"pending"})
+        self.click("Discard 2 records", "dialog")
+        self.see("dialog", "2 records were discarded")
+        self.assert_markup_is_text("dialog")
+
+        for offset, verb, done in ((1, "Redrive", "redriven"), (5, "Discard", "discarded")):
+            self.go(f"dead-letters/failed.dlq?record=0:{offset}")
+            self.click(f"{verb} this one")
+            self.click("Preview")
+            self.click(f"{verb} 1 record", "dialog")
+            self.see("dialog", f"1 record was {done}")
+            self.click("Close", "dialog")
+            self.see_facts({"State": done.capitalize()})
+        self.go("dead-letters/failed.dlq")
+        self.click("Redrive")
+        self.fill("dialog", error="busy")
+        self.click("Preview")
+        self.click("Redrive 1 record", "dialog")
+        self.see("dialog", "1 record was redriven")
+        self.assertEqual(states(), {"a": "discarded", MARKUP: "redriven", "c": "discarded", "d": "redriven",
+                                    "e": "pending", "f": "discarded"})
+        self.assertEqual([json.loads(line)["key"] for line in self.weir("consume", "notes", "-o", "json").splitlines()],
+                         [MARKUP, "d"])
 
     def test_redrive_and_reset_follow_their_previews(self):
         self.click("Dead letters", ".sidebar")
