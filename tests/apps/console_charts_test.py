@@ -117,6 +117,7 @@ class Runs(ChartCase):
         self.run_program("temperatures", "--load", self.write("readings.jsonl", json_lines(self.ROWS)), "--finish")
         fixed = {**self.MAXIMA, "hall": [(0, 21.5), (1, 19), (2, 18)]}
         self.console = self.start("temperatures_fixed", "--replay", "--console", "0")
+        self.run_program("temperatures", "--until-end")  # the directory is free
         self.assertEqual(lines(self.chart("hourly-maxima")), fixed)
         self.assertEqual(self.console.stop(), 0)
 

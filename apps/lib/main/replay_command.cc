@@ -76,11 +76,10 @@ Result<ReplayedLog> open_replayed_log(const std::string& program, const Topology
   return log;
 }
 
-}  // namespace
-
-Result<int> run_replay_command(const cli::StreamProgram& program, const Topology& topology,
-                               const cli::StreamOptions& options, const FileOptions& files,
-                               const ReplayFlags& flags, ProgramRegistry& registry) {
+Result<int> print_replay(const cli::StreamProgram& program, const cli::StreamOptions& options,
+                         const FileOptions& files, const ReplayFlags& flags,
+                         ProgramRegistry& registry, RunConsole& web) {
+  const Topology& topology = web.topology();
   WEIR_TRY_ASSIGN(AppOptions given, given_settings(program.defaults, options));
   const MemoryBudget::Limit memory_limit(given.memory_max_bytes);
   const internal::UserTopics topics = internal::user_topics(topology);
@@ -89,7 +88,6 @@ Result<int> run_replay_command(const cli::StreamProgram& program, const Topology
   AppOptions settings = std::move(given);  // its registry must not outlive the log
   settings.application_id = options.application_id;
   WEIR_TRY_ASSIGN(settings.schema_registry, registry.open_trial(log.backend()));
-  WEIR_TRY_ASSIGN(const auto web, RunConsole::prepare(program.name, topology, options));
   ReplayProgress progress(program.name, options.common.quiet);
   const bool is_bucket = log.folder != nullptr && log.folder->is_bucket();
   WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
@@ -110,17 +108,27 @@ Result<int> run_replay_command(const cli::StreamProgram& program, const Topology
     const bool has_own_state = options.common.state_dir.empty() && !settings.state_dir.empty();
     const ApplicationFolder live{has_own_state ? settings.state_dir : log.handle->state_directory(),
                                  options.application_id};
-    WEIR_TRY_ASSIGN(ReplayComparison comparison, compare_with_live(*replay, log.backend(), live,
-                                                                   notices, web->comparison_tap()));
+    WEIR_TRY_ASSIGN(ReplayComparison comparison,
+                    compare_with_live(*replay, log.backend(), live, notices, web.comparison_tap()));
     end_work();
-    return web->serve(printer.print(comparison, topology));
+    return printer.print(comparison, topology);
   }
   WEIR_TRY(replay->open(log.backend(), notices));
   WEIR_TRY_ASSIGN(OrderedRun run, replay->show_selection(notices));
   end_work();
-  WEIR_TRY(web->copy(run));
-  WEIR_TRY_ASSIGN(const int code, web->serve(printer.print(run, topology)));
+  WEIR_TRY(web.copy(run));
+  WEIR_TRY_ASSIGN(const int code, printer.print(run, topology));
   return log.is_damaged ? int{cli::kDamage} : code;
+}
+
+}  // namespace
+
+// The log is closed before the console starts, so that an application can run on it meanwhile.
+Result<int> run_replay_command(const cli::StreamProgram& program, const Topology& topology,
+                               const cli::StreamOptions& options, const FileOptions& files,
+                               const ReplayFlags& flags, ProgramRegistry& registry) {
+  WEIR_TRY_ASSIGN(const auto web, RunConsole::prepare(program.name, topology, options));
+  return web->serve(print_replay(program, options, files, flags, registry, *web));
 }
 
 }  // namespace weir::main_program

@@ -75,7 +75,7 @@ void add_replay_options(CLI::App& app, ReplayFlags& flags, cli::StreamOptions& o
                  "Print each change of this key's state and the record that caused it, instead of "
                  "the results; with --replay or --read")
       ->type_name("KEY")
-      ->excludes("--print-store");
+      ->excludes("--print-store", "--console");
   app.add_flag("--compare", flags.compares,
                "Print how the replay's results differ from the stored output topics, without those "
                "that the application still withholds; exit with 0 only if they do not")

@@ -24,6 +24,8 @@ class RunConsole {
                                                      const Topology& topology,
                                                      const cli::StreamOptions& options);
 
+  const Topology& topology() const { return topology_; }
+
   // Call one of these before the results are printed. Errors: those of Spool and OrderedOutput.
   Status copy(OrderedRun& run);
   ComparisonTap comparison_tap();
