@@ -107,14 +107,14 @@ void add_dlq_topic(CLI::App& command, DlqOptions& options) {
       ->type_name("TOPIC");
 }
 
-// Returns --offset.
+// Returns --partition.
 CLI::Option* add_dlq_record(CLI::App& command, DlqOptions& options) {
   CLI::Option* const partition =
       command.add_option("--partition", options.partition, "Partition of the record");
   CLI::Option* const offset = command.add_option("--offset", options.offset,
                                                  "Offset of one record in the dead-letter topic");
-  partition->needs(offset);
-  return offset->needs(partition);
+  offset->needs(partition);
+  return partition->needs(offset);
 }
 
 void add_dlq_selection(CLI::App& command, DlqOptions& options) {

@@ -56,21 +56,23 @@ Status check_selection(LogHandle& log, const DlqOptions& options) {
                            has_others ? " that matches the other options" : ""));
 }
 
-Error missing_topic(LogHandle& log) {
+std::string letter_topics_text(LogHandle& log) {
   report::DeadLetterIndex index(log.backend(), nullptr);
   const auto topics = index.topics({.wait_max = std::chrono::seconds(10)});
   if (!topics.ok()) {
-    return {Errc::kInvalidArgument,
-            "name a dead-letter topic; they cannot be listed: " + topics.error().message()};
+    return "they cannot be listed: " + topics.error().message();
   }
   std::vector<std::string> choices;
   for (const report::DeadLetterTopic& one : *topics) {
     choices.push_back(fmt::format("{} ({}{} pending)", one.topic,
                                   one.failure.ok() ? "" : "at least ", one.counts.pending));
   }
-  return {Errc::kInvalidArgument,
-          fmt::format("name a dead-letter topic; there {}{}",
-                      choices.empty() ? "is none" : "are: ", fmt::join(choices, ", "))};
+  return fmt::format("there {}{}", choices.empty() ? "is none" : "are: ", fmt::join(choices, ", "));
+}
+
+Error missing_topic(LogHandle& log) {
+  return {Errc::kInvalidArgument, fmt::format("name a dead-letter topic; {}; see weir dlq --help",
+                                              letter_topics_text(log))};
 }
 
 std::string printable(std::string_view bytes) {
