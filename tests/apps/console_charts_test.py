@@ -2,6 +2,7 @@
 import datetime
 import json
 import os
+import struct
 import urllib.parse
 
 from console_support import Console, ConsoleCase
@@ -62,6 +63,14 @@ class Topics(ChartCase):
             self.assert_refused(self.console.request(f"topics/t/chart?keys={urllib.parse.quote(keys)}"), 400,
                                 "INVALID_REQUEST")
         self.assert_refused(self.console.request("topics/t/chart?compare=none"), 404, "UNKNOWN_TOPIC_OR_PARTITION")
+
+    def test_the_last_result_of_a_window_counts(self):
+        def session(start, end):  # Kafka Streams' layout
+            return {"hex": (b"a@b" + struct.pack(">qq", START + end * HOUR, START + start * HOUR)).hex()}
+
+        self.produce((session(0, 0), "90", 0), (session(5, 5), "1", 5), (session(0, 1), "2", 1),
+                     (session(0, 0), None, 1), (session(5, 5), "3", 5))
+        self.assertEqual(lines(self.chart("t", keyFormat="session_windowed<string>")), {"a@b": [(0, 2), (5, 3)]})
 
     def test_a_chart_follows_its_topic_and_starts_over_with_a_new_one(self):
         self.assertEqual(lines(self.chart("t")), {})

@@ -333,6 +333,27 @@ class Permissions(RecordsCase):
     server_config = console_guards_test.Users.server_config
     allow = console_guards_test.Users.allow
 
+    def test_a_discard_releases_a_quarantine_only_where_its_caller_may_write(self):
+        for topic in ("open", "closed", "t.dlq"):
+            self.weir("topic", "create", topic)
+        self.start(*self.command("weir", "serve", "--config", self.server_config("ann")))
+        self.auth = basic("admin", "password")
+        for number, source in enumerate(("open", "closed"), 1):
+            facts = {"topic": source, "partition": "0", "quarantine.ticket": f"{number}/0/0/1"}
+            self.post("/topics/t.dlq/records", key=source, value=source,
+                      headers=[{"name": "__session.dlq." + name, "value": value} for name, value in facts.items()])
+        self.auth = basic("ann", "password")
+        self.allow(self.console, ("ann", "READ", "TOPIC", "t.dlq"), ("ann", "WRITE", "TOPIC", "open"))
+        discard = "/dead-letters/t.dlq/discard"
+        self.assertIn("t.dlq.redriven", self.post(discard, 403, execute=True)["error"])
+        self.allow(self.console, ("ann", "WRITE", "TOPIC", "t.dlq.redriven"))
+        self.assertIn("both partition and offset", self.post(discard, 400, offset=0, execute=True)["error"])
+        result = self.post(discard, execute=True)
+        self.assertEqual((result["discarded"], result["kept"]), ("1", "1"))
+        self.assertIn("it requires Write on topic closed", " ".join(result["warnings"]))
+        self.auth = basic("admin", "password")
+        self.assertEqual((self.scan("open"), self.scan("closed")), (["open"], []))
+
     def test_a_redrive_writes_only_where_its_caller_may(self):
         for topic in ("open", "closed", "t.dlq"):
             self.weir("topic", "create", topic)
