@@ -159,7 +159,8 @@ class Quarantine(Case):
         self.assertIn("stays in quarantine", self.stderr)
         self.assertEqual(dlq("list"), letters)
         self.weir("dlq", "discard", "chat.dlq", *place_of(own[0]), "--execute")
-        self.assertEqual(dlq("list"), [{**one, "discarded": one == own[0], "redriven": one in own[1:]} for one in letters])
+        self.assertEqual(dlq("list"),
+                         [{**one, "discarded": one == own[0], "redriven": one in own[1:]} for one in letters])
         self.assertEqual(len(self.weir("consume", REDRIVES).splitlines()), 1)
 
 

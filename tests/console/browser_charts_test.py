@@ -16,7 +16,8 @@ class ChartCase(BrowserCase):
         self.until(lambda: self.script("""
             const [start, hour] = arguments;
             const lines = window.Chart?.getChart(all(".chart.large canvas")[0] ?? "")?.data.datasets ?? [];
-            return Object.fromEntries(lines.map(({label, data}) => [label, data.map(({x, y}) => [(x - start) / hour, y])]));
+            const point = ({x, y}) => [(x - start) / hour, y];
+            return Object.fromEntries(lines.map(({label, data}) => [label, data.map(point)]));
         """, START, HOUR), expected)
 
     def use_phone(self):

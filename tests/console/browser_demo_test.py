@@ -211,8 +211,8 @@ class Writes(DemoCase):
 
         for topic in ("notes", "failed.dlq"):
             self.weir("topic", "create", topic)
-        self.produce("failed.dlq", letter("a", MARKUP), letter(MARKUP, "busy"), letter("c", MARKUP), letter("d", "busy"),
-                     letter("e", "busy again"), letter("f", "busy again"))
+        self.produce("failed.dlq", letter("a", MARKUP), letter(MARKUP, "busy"), letter("c", MARKUP),
+                     letter("d", "busy"), letter("e", "busy again"), letter("f", "busy again"))
         self.go("dead-letters/failed.dlq")
         self.click(MARKUP, '[data-table="reasons"]')
         self.see_rows("letters", ("Session", "Error"), [["a", MARKUP], ["c", MARKUP]])
