@@ -62,7 +62,7 @@ if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
   include(Checks)
 endif()
 
-weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers)
+weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers weir_utf8proc::utf8proc)
 weir_library(log DEPENDS runtime
   EXCLUDE "/log/(s3|client/kafka|(cluster|server)/[a-z]+)/[^/]*$|/(kafka_backend|server|shared_log|backup_client|group_admin|log_monitor|cluster_admin|cluster_options|s3[a-z_]*)\\.h$"
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4 PkgConfig::weir_xxhash

@@ -31,6 +31,7 @@ dependencies:
   - libpq
   - libprotobuf
   - librdkafka >=2.0.2
+  - libutf8proc
   - lz4-c
   - nlohmann_json >=3.11
   - openssl >=3

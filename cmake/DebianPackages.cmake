@@ -28,8 +28,8 @@ set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "C++20 headers, static libraries, and C
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libbz2-dev "libcurl4-openssl-dev | libcurl-dev"
   libexpat1-dev libfmt-dev liblz4-dev liblzma-dev libpcre2-dev libpq-dev libprotobuf-dev librdkafka-dev libre2-dev
-  librocksdb-dev libsimdjson-dev libsnappy-dev libssl-dev libtbb-dev libxxhash-dev libzstd-dev nlohmann-json3-dev
-  pkg-config tzdata zlib1g-dev)
+  librocksdb-dev libsimdjson-dev libsnappy-dev libssl-dev libtbb-dev libutf8proc-dev libxxhash-dev libzstd-dev
+  nlohmann-json3-dev pkg-config tzdata zlib1g-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "cmake, g++, weir")
 # Before 0.3, these files were in the package weir.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_REPLACES "weir (<< 0.3.0)")

@@ -36,6 +36,7 @@ find_package(PkgConfig REQUIRED)
 # Not called lz4: its variables would be taken for those of RocksDB's module.
 pkg_check_modules(weir_lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(weir_xxhash REQUIRED IMPORTED_TARGET libxxhash)
+weir_import_library(utf8proc utf8proc.h)
 if(NOT WEIR_DEMO_ONLY)
   find_package(OpenSSL 3 REQUIRED)
   pkg_check_modules(weir_rdkafka REQUIRED IMPORTED_TARGET rdkafka>=2.0.2)

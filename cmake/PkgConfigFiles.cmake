@@ -7,7 +7,7 @@ set(weir_pkg_config_names
   PkgConfig::weir_lz4=liblz4 PkgConfig::weir_pcre2=libpcre2-8 PkgConfig::weir_rdkafka=rdkafka weir_re2::re2=-lre2
   PkgConfig::weir_xxhash=libxxhash protobuf::libprotobuf=protobuf RocksDB::rocksdb-shared=rocksdb
   simdjson::simdjson=simdjson Snappy::snappy=-lsnappy TBB::tbb=tbb Threads::Threads=-pthread
-  ZLIB::ZLIB=zlib zstd::libzstd_shared=libzstd)
+  weir_utf8proc::utf8proc=-lutf8proc ZLIB::ZLIB=zlib zstd::libzstd_shared=libzstd)
 if(Iconv_IS_BUILT_IN)
   list(APPEND weir_pkg_config_names Iconv::Iconv=)
 else()

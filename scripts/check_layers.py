@@ -74,6 +74,7 @@ THIRD_PARTY = {
     "curl": ("libcurl", {"state", "log"}),
     "re2": ("RE2", {"log"}),
     "expat": ("Expat", {"log"}),
+    "utf8proc": ("utf8proc", {"runtime"}),
     "CLI": ("CLI11", set()),
     "nlohmann": ("nlohmann-json", {"log", "state", "operators"}),
 }

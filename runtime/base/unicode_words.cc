@@ -1,14 +1,13 @@
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/word_mask.h>
-#include <weir/runtime/logger.h>
 #include <weir/runtime/words.h>
+
+#include <utf8proc.h>
 
 #include <algorithm>
 #include <array>
-#include <climits>
-#include <clocale>
+#include <cstdint>
 #include <cstring>
-#include <cwchar>
-#include <cwctype>
 #include <utility>
 
 namespace weir {
@@ -35,89 +34,85 @@ char word_byte(char byte) {
   return kWordBytes[static_cast<unsigned char>(byte)];
 }
 
-// The C library's Unicode tables, independent of the user's locale; null if they are missing.
-locale_t unicode_locale() {
-  static auto* const locale = [] {
-    auto* const loaded = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-    if (loaded == nullptr) {
-      WEIR_WARN(
-          "only ASCII characters separate words or change their case; install the C.UTF-8 locale");
-    }
-    return loaded;
-  }();
-  return locale;
+const std::uint8_t* utf8_bytes(std::string_view text) {
+  return reinterpret_cast<const std::uint8_t*>(text.data());
 }
 
-// Combining marks, joiners and soft hyphens continue a word but do not start one.
-bool extends_word(wint_t character) {
-  static const wctype_t combining = ::wctype_l("combining", unicode_locale());
-  return character == 0xAD || character == 0x200C || character == 0x200D || character == 0x2060 ||
-         std::iswctype(character, combining) != 0;
+// Reads the first character. Returns its size, or 0 unless it is valid UTF-8.
+std::size_t read_character(std::string_view text, std::int32_t& character) {
+  const utf8proc_ssize_t size = utf8proc_iterate(utf8_bytes(text), std::ssize(text), &character);
+  return size > 0 ? static_cast<std::size_t>(size) : 0;
+}
+
+// Combining marks, joiners and soft hyphens continue a word but do not start one. A character that
+// is newer than the tables counts as a letter.
+bool separates_words(std::int32_t character, bool follows_word) {
+  const utf8proc_category_t category = utf8proc_category(character);
+  if ((category >= UTF8PROC_CATEGORY_MN && category <= UTF8PROC_CATEGORY_ME) || character == 0xAD ||
+      character == 0x200C || character == 0x200D || character == 0x2060) {
+    return !follows_word;
+  }
+  return category > UTF8PROC_CATEGORY_NL;  // after the letters, the marks and the digits
 }
 
 // Replaces the non-ASCII separators by 0.
 void mask_unicode(std::string& text) {
-  if (unicode_locale() == nullptr) {
-    return;
-  }
-  auto* const previous = ::uselocale(unicode_locale());
   for (std::size_t at = 0; at < text.size(); ++at) {
     if (static_cast<unsigned char>(text[at]) < 0xC2U) {
       continue;
     }
-    wchar_t wide = 0;
-    std::mbstate_t state{};
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): it is safe with the caller's own state
-    const std::size_t size = std::mbrtowc(&wide, &text[at], text.size() - at, &state);
-    if (size > 4) {
-      continue;
-    }
-    // NOLINTNEXTLINE(bugprone-signed-char-misuse): a decoded code point is never negative
-    const auto character = static_cast<wint_t>(wide);
-    const bool separates = extends_word(character)
-                               ? at == 0 || text[at - 1] == 0
-                               : std::iswpunct(character) != 0 || std::iswspace(character) != 0 ||
-                                     std::iswcntrl(character) != 0;
-    if (separates) {
+    std::int32_t character = 0;
+    const std::size_t size = read_character(std::string_view(text).substr(at), character);
+    if (size > 0 && separates_words(character, at > 0 && text[at - 1] != 0)) {
       std::fill_n(&text[at], size, '\0');
     }
   }
-  ::uselocale(previous);
 }
 
 // Upper case first, so that variants such as the final sigma become one letter. The dotless i is a
 // letter of its own.
-wint_t folded(wint_t character) {
-  constexpr wint_t kDotlessI = 0x131;
-  return character == kDotlessI ? character : std::towlower(std::towupper(character));
+std::int32_t folded(std::int32_t character) {
+  constexpr std::int32_t kDotlessI = 0x131;
+  return character == kDotlessI ? character : utf8proc_tolower(utf8proc_toupper(character));
 }
 
-// NOLINTBEGIN(concurrency-mt-unsafe): the conversions are safe with the caller's own state
+// Composes before the folding, so that a letter has one case in all its forms, and again after it,
+// because some letters are composed only in lower case. Requires: `text` is valid UTF-8.
+void append_folded(std::string_view text, std::string& out) {
+  // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): the options are bits
+  constexpr auto kComposed = static_cast<utf8proc_option_t>(UTF8PROC_STABLE | UTF8PROC_COMPOSE);
+  // No character decomposes into more than two for each of its bytes. The last is for a NUL.
+  std::vector<std::int32_t> characters((2 * text.size()) + 1);
+  utf8proc_ssize_t count = utf8proc_decompose(utf8_bytes(text), std::ssize(text), characters.data(),
+                                              std::ssize(characters), kComposed);
+  WEIR_ASSERT(count >= 0 && count < std::ssize(characters));
+  count = utf8proc_normalize_utf32(characters.data(), count, kComposed);
+  std::transform(characters.begin(), characters.begin() + count, characters.begin(), folded);
+  const utf8proc_ssize_t size = utf8proc_reencode(characters.data(), count, kComposed);
+  out.append(reinterpret_cast<const char*>(characters.data()), static_cast<std::size_t>(size));
+}
+
+// Only the stretches around other characters than ASCII go through the library. One starts with the
+// character before them, which a mark may follow.
 std::string fold_unicode(std::string_view text) {
-  auto* const previous = ::uselocale(unicode_locale());
+  const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80U; };
   std::string result;
   result.reserve(text.size());
   while (!text.empty()) {
-    wchar_t wide = 0;
-    std::mbstate_t state{};
-    std::size_t size = std::mbrtowc(&wide, text.data(), text.size(), &state);
-    if (size < 2 || size > 4) {
-      size = 1;
-      result += text.front();
-    } else {
-      std::array<char, MB_LEN_MAX> bytes{};
-      // NOLINTNEXTLINE(bugprone-signed-char-misuse): a decoded code point is never negative
-      const auto lowered = static_cast<wchar_t>(folded(static_cast<wint_t>(wide)));
-      const std::size_t written = std::wcrtomb(bytes.data(), lowered, &state);
-      result +=
-          written <= bytes.size() ? std::string_view(bytes.data(), written) : text.substr(0, size);
+    std::size_t end = is_ascii(text.front()) ? 1 : 0;
+    std::int32_t character = 0;
+    for (std::size_t size = 1; size > 0 && end < text.size() && !is_ascii(text[end]); end += size) {
+      size = read_character(text.substr(end), character);
     }
-    text.remove_prefix(size);
+    if (end > 1) {
+      append_folded(text.substr(0, end), result);
+    } else {
+      result += text.front();
+    }
+    text.remove_prefix(std::max<std::size_t>(end, 1));
   }
-  ::uselocale(previous);
   return result;
 }
-// NOLINTEND(concurrency-mt-unsafe)
 
 struct AsciiPass {
   std::size_t words = 0;
@@ -185,9 +180,8 @@ std::vector<std::string> internal::words_in_ascii_lower_case(std::string_view li
 std::vector<std::string> unicode_words(std::string_view line) {
   std::string mask(line);
   const auto [count, is_ascii] = mask_ascii(mask);
-  return is_ascii || unicode_locale() == nullptr
-             ? words_of_mask(mask, count)
-             : internal::words_in_ascii_lower_case(fold_unicode(line));
+  return is_ascii ? words_of_mask(mask, count)
+                  : internal::words_in_ascii_lower_case(fold_unicode(line));
 }
 
 }  // namespace weir
