@@ -12,7 +12,7 @@ SCRIPTS = ROOT / "scripts"
 NOTE_CALL = '#!/bin/sh\necho "$(basename "$0") $*" >>"$CALLS"\n'
 DEMO_HEADERS = ["boost/version.hpp", "tbb/version.h", "rocksdb/db.h", "google/protobuf/message.h", "fmt/format.h",
                 "zstd.h", "lz4.h", "snappy.h", "zlib.h", "nlohmann/json.hpp", "simdjson.h", "xxhash.h", "lzma.h",
-                "bzlib.h"]
+                "bzlib.h", "utf8proc.h"]
 
 
 def run(command, env=None):
