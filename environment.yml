@@ -28,6 +28,7 @@ dependencies:
   - libcurl >=7.87
   - libiconv
   - liblzma-devel
+  - libparquet
   - libpq
   - libprotobuf
   - librdkafka >=2.0.2

@@ -62,6 +62,7 @@ target_link_libraries(console_demo PRIVATE weir::console)
 target_link_libraries(word_count PRIVATE weir_word_count)
 
 include(InstallPrograms)
+include(ParquetProgram)
 
 # The programs of the manual, one per file. In another project, their names could clash with its own targets.
 if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)

@@ -18,7 +18,7 @@ set(weir_local_sources
   "^operators/session/(session_(effects|rows|store|turns|types|worker)|family_source|pending_effects|output_)"
   "^apps/samples/word_count/"
   "^apps/lib/cli/(backfill|readable_json|sorted_rows|write_order)" "^apps/lib/input/(json/|[a-z_]+\\.cc)"
-  "^apps/lib/main/(csv_results|result_|record_|row_decoder|run_files|sorted_input|spool)"
+  "^apps/lib/main/(csv_format|result_|record_|row_decoder|run_files|sorted_input|spool)"
   "^apps/lib/main/(history_log|ordered_run|output_comparison|plain_records|time_cut|transient_)"
   "^apps/examples/(count_words|price_bars|rises|temperatures)"
   "^apps/lib/import/(core/(fenced|topic)_writer|postgres/(ch|replication_|row_|slot_reader|value_))"

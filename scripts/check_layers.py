@@ -51,8 +51,8 @@ ORDERS = {
                   "instances", "upgrade", "query", "session", "app", "testing"],
 }
 # The same for apps/, where public headers count too. The programs stand above all of these.
-APPS_ORDER = ["lib/input/json", "lib/input/text", "lib/input", "lib/registry", "lib/export", "lib/import", "lib/report",
-              "lib/console", "lib/cli", "lib/main"]
+APPS_ORDER = ["lib/input/json", "lib/input/parquet", "lib/input/text", "lib/input", "lib/registry", "lib/export",
+              "lib/import", "lib/report", "lib/console", "lib/cli", "lib/main"]
 # Public headers of the reader whose paths name the component that offers them to users.
 INPUT_HEADERS = {"weir/export/value.h", "weir/main/file_format.h"}
 # Folders of log/ that do not include each other in either direction.

@@ -65,7 +65,8 @@ void ConsumeOutput::begin_csv(const std::string& topic) {
   const ResultForm form(
       type_.value_or(internal::OutputType{"json", "json"}),
       format_.is_readable ? ResultForm::Style::kReadable : ResultForm::Style::kStored);
-  csv_.emplace(main_program::ResultForms{{topic, form}}, exporting::CsvText::kGuarded, leading);
+  csv_.emplace(main_program::ResultForms{{topic, form}},
+               main_program::make_csv_format(exporting::CsvText::kGuarded), leading);
 }
 
 // Text that is a JSON object has members, which become columns.

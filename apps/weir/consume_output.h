@@ -2,7 +2,7 @@
 
 #include "apps/lib/cli/columns.h"
 #include "apps/lib/input/object_splitter.h"
-#include "apps/lib/main/csv_results.h"
+#include "apps/lib/main/result_table.h"
 #include "apps/weir/record_text.h"
 
 #include <optional>
@@ -17,7 +17,7 @@ bool has_key(const RecordFormat& format, const RecordView& record, const Decoded
 
 // Prints the records of `weir consume` as lines, as a table on a terminal, or as CSV.
 //
-// Bounds:    those of LineTable and CsvResults.
+// Bounds:    those of LineTable and ResultTable.
 // Threading: confined to its owner.
 class ConsumeOutput {
  public:
@@ -30,12 +30,12 @@ class ConsumeOutput {
   bool may_be_table() const;
   // What an application has recorded of the topic.
   void set_type(std::optional<internal::OutputType> type) { type_ = std::move(type); }
-  // Errors: those of CsvResults::add().
+  // Errors: those of ResultTable::add().
   Status print(const TopicPartition& partition, const RecordView& record,
                const DecodedFields& decoded);
   // Writes all that was printed, unless it is CSV.
   void flush();
-  // Call after the last record. Errors: those of CsvResults::print().
+  // Call after the last record. Errors: those of ResultTable::print().
   Status finish();
   Output& stream() { return out_; }
 
@@ -53,7 +53,7 @@ class ConsumeOutput {
   bool has_begun_ = false;
   std::optional<RecordFormat> table_format_;
   std::optional<LineTable> table_;
-  std::optional<main_program::CsvResults> csv_;
+  std::optional<main_program::ResultTable> csv_;
   ObjectSplitter objects_;
 };
 

@@ -12,7 +12,7 @@ void add_file_export_options(CLI::App& command, ExportCommandOptions& options) {
       command.add_option("--to-dir", options.directory, "Write rolling files into this directory")
           ->type_name("DIR");
   one_of(command.add_option("--format", options.format, "File format (default: jsonl)"),
-         {"jsonl", "csv"})
+         {"jsonl", "csv", "parquet"})
       ->needs(to);
   one_of(
       command.add_option("--folders", options.folders,

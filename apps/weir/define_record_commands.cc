@@ -110,8 +110,8 @@ void define_produce(CommandLine& line) {
           "--input-format", options.input_format,
           "With json, each line is an object with value and optionally key, headers and timestamp; "
           "with fields, it is a value, a key and a value, or a key, a value and a partition; "
-          "with csv, each row becomes a JSON object"),
-      {"text", "json", "fields", "csv"});
+          "with csv and parquet, each row becomes a JSON object"),
+      {"text", "json", "fields", "csv", "parquet"});
   add_field_options(command, options);
   command.add_flag("--parse-key", options.parse_key, "Read each line as KEY SEPARATOR VALUE");
   command

@@ -41,11 +41,19 @@ Status check_export_arguments(const ExportCommandOptions& options) {
   return {};
 }
 
-std::unique_ptr<ExportDestination> file_destination_of(const ExportCommandOptions& options) {
+std::unique_ptr<ExportDestination> file_destination_of(const ExportCommandOptions& options,
+                                                       const report::LogAccess& log) {
   using Options = FileDestinationOptions;
   Options files{.directory = *options.directory, .metadata_prefix = options.metadata_prefix};
   if (options.format == "csv") {
     files.format = Options::Format::kCsv;
+  } else if (options.format == "parquet") {
+    files.format = Options::Format::kParquet;
+    // Without a plan that the user may read, the values decide the types.
+    if (const auto type = report::recorded_output_type(log, options.topic);
+        type.ok() && options.value_format == "auto") {
+      files.value_layout = type->value_layout;
+    }
   }
   if (options.folders != "day") {
     files.folders = options.folders == "hour" ? Options::Folders::kHour : Options::Folders::kNone;
@@ -149,8 +157,8 @@ Status export_from(LogHandle& log, const CommonOptions& common, const ExportComm
     read = progress.read;
     last = progress;
   };
-  const auto destination =
-      command.postgres ? postgres_destination_of(command) : file_destination_of(command);
+  const auto destination = command.postgres ? postgres_destination_of(command)
+                                            : file_destination_of(command, access_of(log, common));
   Status status;
   {
     const Progress line(common, counted("records", [&read] { return read.load(); }));

@@ -4,11 +4,13 @@
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/iso_time.h"
 #include "apps/lib/input/json_lines.h"
+#include "apps/lib/input/parquet_input.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/input/text_value.h"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -138,6 +140,34 @@ LineInput::Options LineParser::line_options(std::size_t record_bytes_max) const 
     how.content = how.members.empty() ? Content::kJson : Content::kObjects;
   }
   return how;
+}
+
+Result<bool> LineParser::reads_parquet(InputFile& file, const std::string& path) const {
+  FileFormat format = options_.format;
+  format.input_format = options_.input_format;
+  WEIR_TRY_ASSIGN(const bool has_parquet, is_parquet(file, path, format));
+  if (has_parquet && (parses_key_ || reads_partitions() || reads_csv_)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("{} is Parquet, whose rows have no separators; name the key's column "
+                             "with --key-field, and omit the options for text and CSV",
+                             file.name()));
+  }
+  return has_parquet;
+}
+
+SchemaLayout LineParser::parquet_columns() const {
+  SchemaLayout layout = csv_.values;
+  std::vector<std::string> named = options_.key_fields;
+  if (options_.timestamp_field) {
+    named.push_back(*options_.timestamp_field);
+  }
+  for (const std::string& name : named) {
+    if (!layout.fields.empty() &&
+        std::ranges::count(layout.fields, name, &SchemaField::name) == 0) {
+      layout.fields.push_back({name});
+    }
+  }
+  return layout;
 }
 
 bool LineParser::skips(std::string_view line) const {

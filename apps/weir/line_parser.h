@@ -23,6 +23,10 @@ class LineParser {
                                    const std::vector<std::string>& paths, Notices& notices);
 
   bool reads_csv() const { return reads_csv_; }
+  // Whether the file is Parquet, whose rows parse() takes as JSON. Errors: the input's.
+  Result<bool> reads_parquet(InputFile& file, const std::string& path) const;
+  // Those of the value's schema and of the options; all before open_schemas() or without a schema.
+  SchemaLayout parquet_columns() const;
   // Call it after open_schemas().
   LineInput::Options line_options(std::size_t record_bytes_max) const;
   // Whether a line without its line end is blank, and cannot be a record in this format.

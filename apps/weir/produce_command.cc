@@ -5,6 +5,7 @@
 #include "apps/lib/cli/write_order.h"
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/line_input.h"
+#include "apps/lib/input/parquet_input.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/line_parser.h"
@@ -18,6 +19,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <functional>
 #include <optional>
 #include <unistd.h>
 #include <utility>
@@ -45,12 +47,35 @@ std::uint64_t total_bytes(const std::vector<std::string>& paths) {
   return total;
 }
 
+// Calls `take` with the JSON and the number of each row, or only reads them if it is empty.
+Status read_parquet(InputFile& file, const std::string& path, const LineParser& parser,
+                    const std::function<Status(const LineReader::Line&)>& take) {
+  ParquetInput rows(file, path, parser.parquet_columns());
+  WEIR_TRY(rows.open());
+  for (std::string json;;) {
+    WEIR_TRY_ASSIGN(const std::optional<std::string_view> row, rows.next());
+    if (!row) {
+      return {};
+    }
+    if (take) {
+      rows.to_json(*row, json);
+      WEIR_TRY(take({.text = json, .number = rows.row()}));
+    }
+  }
+}
+
 // A checksum follows the data that it covers. A pipe cannot be read twice.
-Status verify_files(const std::vector<std::string>& paths, const FileFormat& format) {
+Status verify_files(const std::vector<std::string>& paths, const FileFormat& format,
+                    const LineParser& parser) {
   for (const std::string& path : paths) {
-    if (std::error_code ignored; path == "-" || !std::filesystem::is_other(path, ignored)) {
-      WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> file, open_input(path, format));
-      WEIR_TRY(file->can_rewind() ? file->verify() : Status());
+    if (std::error_code ignored; path != "-" && std::filesystem::is_other(path, ignored)) {
+      continue;
+    }
+    WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> file, open_input(path, format));
+    if (file->can_rewind()) {
+      WEIR_TRY_ASSIGN(const bool has_parquet, parser.reads_parquet(*file, path));
+      WEIR_TRY(has_parquet ? read_parquet(*file, path, parser, {}) : file->verify());
+      WEIR_TRY(file->rewind());
     }
   }
   return {};
@@ -70,7 +95,7 @@ class ProduceRun {
                             !settings.partitioner_ignore_keys) {}
 
   Status execute(LogHandle& log, log::Producer& producer, const std::vector<std::string>& paths) {
-    if (Status verified = verify_files(paths, options_.format); !verified.ok()) {
+    if (Status verified = verify_files(paths, options_.format, parser_); !verified.ok()) {
       return Error(verified.error().code(), verified.error().message() + ". Nothing was written");
     }
     WEIR_TRY(open(paths.front()));
@@ -99,7 +124,7 @@ class ProduceRun {
     for (const std::string& path : paths) {
       WEIR_TRY(&path == &paths.front() ? Status() : open(path));
       notices_.set_file(path == options_.file ? "" : input_->name());
-      WEIR_TRY(parser_.reads_csv() ? send_rows(backfill) : send_lines(backfill));
+      WEIR_TRY(send_file(backfill, path));
       if (!input_->at_end()) {
         break;
       }
@@ -136,6 +161,15 @@ class ProduceRun {
     const MutexLock lock(mutex_);
     is_stopped_ = true;
     input_->stop();
+  }
+
+  Status send_file(Backfill& backfill, const std::string& path) {
+    WEIR_TRY_ASSIGN(const bool has_parquet, parser_.reads_parquet(*input_, path));
+    if (has_parquet) {
+      return read_parquet(*input_, path, parser_,
+                          [&](const LineReader::Line& row) { return send(backfill, row); });
+    }
+    return parser_.reads_csv() ? send_rows(backfill) : send_lines(backfill);
   }
 
   Status send_lines(Backfill& backfill) {

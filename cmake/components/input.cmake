@@ -2,7 +2,7 @@
 # decompressor and scripts/demo compiles only what it uses.
 set(input_dir ${PROJECT_SOURCE_DIR}/apps/lib/input)
 if(NOT WEIR_DEMO_ONLY)
-  file(GLOB input_json_sources CONFIGURE_DEPENDS ${input_dir}/json/*.cc)
+  file(GLOB input_json_sources CONFIGURE_DEPENDS ${input_dir}/json/*.cc ${input_dir}/parquet/*.cc)
   weir_library(input_json DEPENDS runtime SOURCES ${input_json_sources} BASE_DIR ${input_dir}/include
     HEADERS ${input_dir}/include/weir/export/value.h ${input_dir}/include/weir/main/file_format.h)
 endif()

@@ -68,7 +68,8 @@ std::vector<std::string> column_names(const std::string& list) {
 }
 
 Status check_format(const FileFormat& format) {
-  WEIR_TRY(check_choice("--input-format", format.input_format, {"csv", "jsonl", "text"}));
+  WEIR_TRY(
+      check_choice("--input-format", format.input_format, {"csv", "jsonl", "parquet", "text"}));
   WEIR_TRY(check_choice("--decimal-mark", format.decimal_mark, {"point", "comma"}));
   WEIR_TRY(check_choice("--time-unit", format.time_unit, {"s", "ms", "us", "ns", "spreadsheet"}));
   WEIR_TRY(check_choice("--quote", format.quote, {"none", "rfc4180"}));

@@ -4,6 +4,7 @@
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/line_input.h"
 #include "apps/lib/input/member_names.h"
+#include "apps/lib/input/parquet_input.h"
 #include "apps/lib/input/row_converters.h"
 #include "apps/lib/input/text_value.h"
 
@@ -62,7 +63,7 @@ class FileRecords {
         how_{ValueType::of(type.layout), format, TimeSpelling::of(format, notices),
              timestamp_fields(type.schema)} {}
 
-  Status read(const std::string& extension, const Decoding& decoding) {
+  Status read(const std::string& path, const Decoding& decoding) {
     if (!how_.type.is_json && !has_text_form(type_.layout)) {
       return Error(Errc::kInvalidArgument,
                    fmt::format("{}: values of type {} cannot be read from a file; use text, a "
@@ -70,7 +71,11 @@ class FileRecords {
                                "message that has descriptors",
                                file_.name(), type_.layout));
     }
-    WEIR_TRY_ASSIGN(const bool is_csv, reads_csv(extension));
+    WEIR_TRY_ASSIGN(const bool has_parquet, is_parquet(file_, path, format_));
+    if (has_parquet) {
+      return read_parquet(path, decoding);
+    }
+    WEIR_TRY_ASSIGN(const bool is_csv, reads_csv(content_extension(path)));
     if (is_csv && !how_.type.is_json && type_.layout != "string") {
       return Error(
           Errc::kInvalidArgument,
@@ -104,7 +109,7 @@ class FileRecords {
     return !is_json;
   }
 
-  SchemaLayout csv_layout() const {
+  SchemaLayout column_layout() const {
     if (!how_.type.is_object) {
       return type_.schema;
     }
@@ -119,7 +124,7 @@ class FileRecords {
   }
 
   Status read_rows(const Decoding& decoding) {
-    const CsvInput::Options options{format_, how_.times, csv_layout(), kLineBytesMax};
+    const CsvInput::Options options{format_, how_.times, column_layout(), kLineBytesMax};
     CsvInput rows(file_, options, notices_);
     WEIR_TRY(rows.open());
     return decode_rows({std::bind_front(&CsvInput::fill, &rows),
@@ -127,11 +132,26 @@ class FileRecords {
                        decoding, notices_);
   }
 
+  Status read_parquet(const std::string& path, const Decoding& decoding) {
+    if (!how_.type.is_json) {
+      return Error(
+          Errc::kInvalidArgument,
+          fmt::format("{}: a row of Parquet is no value of type {}; give the topic a struct "
+                      "with WEIR_JSON, whose members name the columns",
+                      file_.name(), type_.layout));
+    }
+    ParquetInput rows(file_, path, column_layout());
+    WEIR_TRY(rows.open());
+    return decode_rows({std::bind_front(&ParquetInput::fill, &rows),
+                        [&](Notices& own) { return make_parquet_converter(how_, rows, own); }},
+                       decoding, notices_);
+  }
+
   LineInput::Options line_options() const {
     using Content = LineInput::Content;
     const Content lines = type_.layout == "bytes" ? Content::kBytes : Content::kText;
     LineInput::Options options{has_objects() ? Content::kObjects : lines, kLineBytesMax};
-    for (const SchemaField& field : csv_layout().fields) {
+    for (const SchemaField& field : column_layout().fields) {
       options.members.push_back(field.name);
     }
     return options;
@@ -164,8 +184,7 @@ Status read_file_records(const std::string& path, const RecordType& type, const 
 Status read_file_records(InputFile& file, const std::string& path, const RecordType& type,
                          const FileFormat& format, Notices& notices, const Decoding& decoding) {
   notices.set_file(file.name());
-  const Status read =
-      FileRecords(file, type, format, notices).read(content_extension(path), decoding);
+  const Status read = FileRecords(file, type, format, notices).read(path, decoding);
   // Whatever is wrong with the content is rejected input, not a wrong option or damaged data.
   return read.ok() || read.error().code() == Errc::kIo || read.error().code() == Errc::kNoSpace
              ? read

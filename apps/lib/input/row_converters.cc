@@ -8,15 +8,24 @@
 namespace weir::cli {
 namespace {
 
+JsonMembers json_members_of(const Conversion& how, Notices& notices) {
+  return how.schema_times.empty() ? JsonMembers(how.type.document, how.times, how.format, notices)
+                                  : JsonMembers(how.schema_times, how.times, notices);
+}
+
+// Whether no option gives a plain row another reading.
+bool may_be_plain(const Conversion& how) {
+  return how.type.is_object && how.format.null_markers.empty() && how.format.date_format.empty() &&
+         how.format.time_unit.empty();
+}
+
 class LineConverter final : public RowConverter {
  public:
   LineConverter(const Conversion& how, Notices& notices)
       : type_(how.type),
         format_(how.format),
-        members_(how.schema_times.empty() ? JsonMembers(type_.document, how.times, format_, notices)
-                                          : JsonMembers(how.schema_times, how.times, notices)),
-        may_be_plain_(type_.is_object && format_.null_markers.empty() &&
-                      format_.date_format.empty() && format_.time_unit.empty()) {}
+        members_(json_members_of(how, notices)),
+        may_be_plain_(may_be_plain(how)) {}
 
   void convert(const RawRows& rows, BatchDecoder& decoder) override {
     // Trying for plain lines ends when more of them fail than succeed.
@@ -58,7 +67,7 @@ class LineConverter final : public RowConverter {
   const ValueType& type_;
   const FileFormat& format_;
   JsonMembers members_;
-  const bool may_be_plain_;  // no option gives such a line another reading
+  const bool may_be_plain_;
   std::string number_;
 };
 
@@ -102,6 +111,41 @@ class CsvRowConverter final : public RowConverter {
   JsonMembers members_;
 };
 
+class ParquetConverter final : public RowConverter {
+ public:
+  ParquetConverter(const Conversion& how, const ParquetInput& input, Notices& notices)
+      : input_(input),
+        cells_(input.names()),
+        members_(json_members_of(how, notices)),
+        may_be_plain_(may_be_plain(how)),
+        has_zone_(how.times.zone != nullptr) {}
+
+  void convert(const RawRows& rows, BatchDecoder& decoder) override {
+    cells_.forget_local_times();
+    for (const RawRows::Row& row : rows.rows()) {
+      if (may_be_plain_ && decoder.add_cells(rows.text(row), cells_, row.line)) {
+        continue;
+      }
+      input_.to_json(rows.text(row), json_);
+      if (!may_be_plain_ || !decoder.add_plain(json_, row.line)) {
+        decoder.add(members_.convert(json_, row.line), row.line);
+      }
+      if (!has_zone_) {  // its local times have had their warnings
+        cells_.accept_local_times(rows.text(row));
+      }
+    }
+  }
+  void exchange(ReaderMemory& memory) override { members_.exchange(memory); }
+
+ private:
+  const ParquetInput& input_;
+  CellMembers cells_;
+  JsonMembers members_;
+  const bool may_be_plain_;
+  const bool has_zone_;
+  std::string json_;
+};
+
 }  // namespace
 
 ValueType ValueType::of(const std::string& layout) {
@@ -124,6 +168,11 @@ std::unique_ptr<RowConverter> make_line_converter(const Conversion& how, Notices
 std::unique_ptr<RowConverter> make_csv_converter(const Conversion& how, const CsvInput& input,
                                                  Notices& notices) {
   return std::make_unique<CsvRowConverter>(how, input, notices);
+}
+
+std::unique_ptr<RowConverter> make_parquet_converter(const Conversion& how,
+                                                     const ParquetInput& input, Notices& notices) {
+  return std::make_unique<ParquetConverter>(how, input, notices);
 }
 
 }  // namespace weir::cli

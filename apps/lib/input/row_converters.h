@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/lib/input/csv_input.h"
+#include "apps/lib/input/parquet_input.h"
 #include "apps/lib/input/row_pipeline.h"
 
 #include <weir/state/internal/type_layout.h>
@@ -36,5 +37,8 @@ std::unique_ptr<RowConverter> make_line_converter(const Conversion& how, Notices
 // Requires: `input` is open.
 std::unique_ptr<RowConverter> make_csv_converter(const Conversion& how, const CsvInput& input,
                                                  Notices& notices);
+// Requires: `input` is open.
+std::unique_ptr<RowConverter> make_parquet_converter(const Conversion& how,
+                                                     const ParquetInput& input, Notices& notices);
 
 }  // namespace weir::cli

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/input/cell_members.h"
 #include "apps/lib/input/notices.h"
 #include "apps/lib/input/raw_rows.h"
 #include "apps/lib/input/reader_memory.h"
@@ -30,6 +31,11 @@ class BatchDecoder {
   virtual void add(const Result<std::string_view>& value, std::uint64_t line) = 0;
   // Takes a line of JSON if internal::read_plain_json() does.
   virtual bool add_plain(std::string_view /*json*/, std::uint64_t /*line*/) { return false; }
+  // Takes a row of Parquet if the value is needed only as a struct, and `members` can store it.
+  virtual bool add_cells(std::string_view /*row*/, CellMembers& /*members*/,
+                         std::uint64_t /*line*/) {
+    return false;
+  }
   // Passes on the remaining values before that line. An error ends the reading.
   virtual Status deliver(std::uint64_t end_line) = 0;
 };

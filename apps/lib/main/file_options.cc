@@ -2,6 +2,7 @@
 
 #include "apps/lib/cli/format_options.h"
 #include "apps/lib/input/member_key.h"
+#include "apps/lib/input/parquet/converter_process.h"
 #include "apps/lib/main/own_options.h"
 
 #include <weir/runtime/http_settings.h>
@@ -62,18 +63,30 @@ bool is_given(const CLI::App& app, const std::string& name) {
   return app.count(name) > 0 && app.get_option(name)->get_group() != kOwnOptionsGroup;
 }
 
+void check_parquet_output(const std::string& option) {
+  if (const Result<std::string> found = parquet::find_converter(); !found.ok()) {
+    throw CLI::ValidationError(option, found.error().message());
+  }
+  if (cli::stdout_is_terminal()) {
+    throw CLI::ValidationError(option, "a terminal cannot show it; add > results.parquet");
+  }
+}
+
 void check_printing_options(const CLI::App& app, const FileOptions& options) {
   const bool prints = app.count("--read") + app.count("--replay") > 0;
-  if (options.prints_csv && !prints) {
-    throw CLI::RequiresError("--output-format csv",
-                             "--read or --replay; for a topic, use `weir export`");
+  const std::string format = "--output-format " + options.table_format;
+  if (!options.table_format.empty() && !prints) {
+    throw CLI::RequiresError(format, "--read or --replay; for a topic, use `weir export`");
   }
-  if (!options.prints_csv && app.count("--csv-text") > 0) {
+  if (options.table_format == "parquet") {
+    check_parquet_output(format);
+  }
+  if (options.table_format != "csv" && app.count("--csv-text") > 0) {
     throw CLI::RequiresError("--csv-text", "--output-format csv");
   }
   for (const std::string name : {"--compare", "--why"}) {
-    if (options.prints_csv && is_given(app, name)) {
-      throw CLI::ExcludesError(name, "--output-format csv");
+    if (!options.table_format.empty() && is_given(app, name)) {
+      throw CLI::ExcludesError(name, format);
     }
   }
   for (const std::string name :
@@ -111,9 +124,10 @@ bool names_log(const CLI::App& app) {
 
 void add_file_options(CLI::App& app, FileOptions& options) {
   CLI::Option* const read =
-      app.add_option("--read", options.read,
-                     "Run on this file or folder (text, JSON or CSV, also compressed; - is "
-                     "stdin) in event-time order, and print the results; repeatable")
+      app.add_option(
+             "--read", options.read,
+             "Run on this file or folder (text, JSON, CSV or Parquet, also compressed; - is "
+             "stdin) in event-time order, and print the results; repeatable")
           ->type_name("[TOPIC=]FILE")
           ->excludes("--bootstrap-server", "--partitions", "--http", "--listen");
   CLI::Option* const load =
@@ -134,7 +148,7 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                           ->type_name("[TOPIC=]POINTER"));
   dependent.push_back(app.add_option("--input-format", options.format.input_format,
                                      "Format of the files (default: detected)")
-                          ->type_name("csv|jsonl|text"));
+                          ->type_name("csv|jsonl|parquet|text"));
   dependent.push_back(app.add_option("--null-marker", options.format.null_markers,
                                      "Text that stands for a missing value; repeatable")
                           ->type_name("TEXT"));
@@ -159,11 +173,12 @@ void add_file_options(CLI::App& app, FileOptions& options) {
                "Print times as ISO 8601 in the windows' zone, and members in their struct's order");
   app.get_option("--output-format")
       ->description(
-          "Output format; json prints one object per line, and csv requires --read or --replay")
-      ->type_name("text|json|csv")
+          "Output format; json prints one object per line, and csv and parquet require --read or "
+          "--replay")
+      ->type_name("text|json|csv|parquet")
       ->transform([&options](const std::string& format) {
-        options.prints_csv = format == "csv";
-        return options.prints_csv ? "text" : format;
+        options.table_format = format == "csv" || format == "parquet" ? format : "";
+        return options.table_format.empty() ? format : "text";
       });
   app.callback([&app, &options, dependent, read, load] {
     check_printing_options(app, options);

@@ -22,7 +22,7 @@ struct FileOptions {
   exporting::CsvText csv_text = exporting::CsvText::kGuarded;
   double speed = 0;  // of --load, relative to the event times; 0: at once
   bool keeps_order = false;
-  bool prints_csv = false;
+  std::string table_format;  // "csv", "parquet" or empty
   bool prints_readably = false;
 };
 

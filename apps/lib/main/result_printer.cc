@@ -3,9 +3,9 @@
 #include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/input/byte_search.h"
 #include "apps/lib/input/text/escape.h"
-#include "apps/lib/main/csv_results.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/record_order.h"
+#include "apps/lib/main/result_table.h"
 #include "apps/lib/main/why_lines.h"
 
 #include <weir/runtime/json_text.h>
@@ -88,8 +88,9 @@ Status print_results(OrderedRun& run, const ResultForms& forms, cli::Format form
   return {};
 }
 
-Status print_csv_results(OrderedRun& run, const ResultForms& forms, exporting::CsvText text) {
-  CsvResults table(forms, text);
+Status print_table(OrderedRun& run, const ResultForms& forms, const FileOptions& files) {
+  ResultTable table(
+      forms, files.table_format == "csv" ? make_csv_format(files.csv_text) : make_parquet_format());
   for (auto& entry : run.outputs) {
     Status added;
     WEIR_TRY(entry.second.drain([&](const RecordView& record) {
@@ -273,11 +274,11 @@ Result<bool> ResultPrinter::report_losses(RunLosses& losses, bool accepts_all) c
   return has_loss;
 }
 
-// Without --readable, only CSV shows the zone and the end of a window, and only of a topic.
+// Without --readable, only a table shows the zone and the end of a window, and only of a topic.
 ResultForm ResultPrinter::form_of(const std::string& name, const internal::UserTopic& output,
                                   const Topology& topology, const Selection& selection) const {
   internal::OutputType type{output.key_layout, output.value_layout};
-  if (files_.prints_csv &&
+  if (!files_.table_format.empty() &&
       selection.store.empty()) {  // dead letters and chosen topics have no entry
     type = internal::output_types(topology).try_emplace(name, type).first->second;
   }
@@ -320,8 +321,8 @@ Result<int> ResultPrinter::print(OrderedRun& run, const Topology& topology) cons
   for (const auto& [name, output] : run.outputs) {
     forms.emplace(name, form_of(name, output.topic(), topology, run.selection));
   }
-  WEIR_TRY(files_.prints_csv ? print_csv_results(run, forms, files_.csv_text)
-                             : print_results(run, forms, common_.format));
+  WEIR_TRY(files_.table_format.empty() ? print_results(run, forms, common_.format)
+                                       : print_table(run, forms, files_));
   WEIR_TRY(Status(run.failure));
   if (const std::string range = range_text(run.selection.times);
       !range.empty() &&

@@ -143,6 +143,21 @@ class RowDecoder::Batch final : public cli::BatchDecoder {
     return true;
   }
 
+  bool add_cells(std::string_view row, cli::CellMembers& members, std::uint64_t number) override {
+    if (!owner_.reads_rows_ || !topic_.has_packed_rows || !key_member_.name.empty() ||
+        owner_.probes_in_turn_ || owner_.has_own_key_) {
+      return false;
+    }
+    void* const object = objects_.next(row.size());
+    if (!members.store(row, *type_.shape, type_.row_in(object))) {
+      return false;
+    }
+    InputLine& line = lines_.emplace_back();
+    line.line = number;
+    add_row(line, object);
+    return true;
+  }
+
   // `bytes_` has moved as it grew, so until now only the sizes of keys and values were valid.
   Status deliver(std::uint64_t end_line) override {
     const auto next_bytes = [this](std::size_t size) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <set>
 #include <unistd.h>
 
@@ -27,7 +28,8 @@ bool is_file_of_topic(std::string_view name, const std::string& topic) {
   }
   name.remove_prefix(topic.size() + 1);
   return name.find_first_not_of("0123456789") == kFileNumberDigits &&
-         (name.substr(kFileNumberDigits) == ".jsonl" || name.substr(kFileNumberDigits) == ".csv");
+         name[kFileNumberDigits] == '.' &&
+         std::ranges::count(kFileExtensions, name.substr(kFileNumberDigits + 1)) > 0;
 }
 
 }  // namespace

@@ -3,13 +3,18 @@
 #include <weir/export/destination.h>
 #include <weir/runtime/file_system.h>
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::exporting {
+
+// In the order of FileDestinationOptions::Format.
+inline constexpr std::array<std::string_view, 3> kFileExtensions{"jsonl", "csv", "parquet"};
 
 // The content of commit.json (docs/internals/formats/export.md).
 struct FileCommit {

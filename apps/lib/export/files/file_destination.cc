@@ -9,6 +9,7 @@
 
 #include <filesystem>
 #include <map>
+#include <utility>
 
 namespace weir {
 namespace exporting {
@@ -35,18 +36,19 @@ class FileDestination final : public ExportDestination {
     if (options_.directory.empty()) {
       return Error(Errc::kInvalidConfig, "the export's directory is empty; name one");
     }
-    const bool is_csv = options_.format == FileDestinationOptions::Format::kCsv;
+    WEIR_TRY(make_encoder({}).status());  // before the directory is created
     staged_.clear();
     current_.clear();
     if (directory_ == nullptr || directory_->topic() != topic) {
-      WEIR_TRY_ASSIGN(directory_, ExportDirectory::open(files_, options_.directory, topic,
-                                                        is_csv ? "csv" : "jsonl"));
+      WEIR_TRY_ASSIGN(directory_,
+                      ExportDirectory::open(
+                          files_, options_.directory, topic,
+                          std::string(kFileExtensions.at(std::to_underlying(options_.format)))));
     }
     WEIR_TRY_ASSIGN(const std::optional<FileCommit> last, directory_->recover());
     next_ = last.value_or(FileCommit());
     next_.files.clear();
-    encoder_ = is_csv ? make_csv_encoder(options_.metadata_prefix, next_.members)
-                      : make_json_lines_encoder();
+    WEIR_TRY_ASSIGN(encoder_, make_encoder(next_.members));
     return last ? std::optional(last->position) : std::nullopt;
   }
 
@@ -71,6 +73,9 @@ class FileDestination final : public ExportDestination {
 
   Status commit(const ExportPosition& position) override {
     WEIR_TRY(staged_.sync());
+    for (const std::string& file : next_.files) {
+      WEIR_TRY(encoder_->convert(files_, directory_->staged_path(file)));
+    }
     next_.position = position;
     next_.members = encoder_->members();
     WEIR_TRY(directory_->commit(next_));
@@ -86,6 +91,15 @@ class FileDestination final : public ExportDestination {
     std::size_t file = 0;
     std::size_t header_bytes = 0;
   };
+
+  Result<std::unique_ptr<LineEncoder>> make_encoder(const std::vector<std::string>& members) const {
+    using enum FileDestinationOptions::Format;
+    if (options_.format == kParquet) {
+      return make_parquet_encoder(options_, members);
+    }
+    return options_.format == kCsv ? make_csv_encoder(options_.metadata_prefix, members)
+                                   : make_json_lines_encoder();
+  }
 
   // Starts a new file if the folder has none, or if the columns have changed.
   Result<std::size_t> file_for(Timestamp time) {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <weir/export/destination.h>
+#include <weir/export/file_destination.h>
 
 #include <memory>
 #include <span>
@@ -20,10 +20,15 @@ class LineEncoder {
   virtual std::string_view header() const { return {}; }
   // The members that have columns, which the next run continues with.
   virtual std::vector<std::string> members() const { return {}; }
+  // Turns a finished file of lines into the format, durably and in its place.
+  virtual Status convert(FileSystem& /*files*/, const std::string& /*path*/) { return {}; }
 };
 
 std::unique_ptr<LineEncoder> make_json_lines_encoder();
 std::unique_ptr<LineEncoder> make_csv_encoder(const std::string& metadata_prefix,
                                               const std::vector<std::string>& members);
+// Errors: kInvalidConfig without weir-parquet; kCorrupt.
+Result<std::unique_ptr<LineEncoder>> make_parquet_encoder(const FileDestinationOptions& options,
+                                                          const std::vector<std::string>& members);
 
 }  // namespace weir::exporting

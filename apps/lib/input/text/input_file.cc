@@ -115,6 +115,15 @@ Status InputFile::rewind() {
                      fmt::format("{}: cannot seek to the start: {}", name_, errno_text()));
 }
 
+void InputFile::set_share_read(std::uint64_t part, std::uint64_t whole) {
+  struct stat status{};
+  if (::fstat(descriptor_, &status) == 0 && S_ISREG(status.st_mode)) {
+    position_ = static_cast<std::uint64_t>(static_cast<double>(status.st_size) *
+                                           static_cast<double>(part) / static_cast<double>(whole));
+  }
+  at_end_ = part == whole;
+}
+
 Status InputFile::verify() {
   for (bool has_more = true; has_more;) {
     WEIR_TRY_ASSIGN(const std::string_view content, read());

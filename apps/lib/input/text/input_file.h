@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -59,6 +60,13 @@ class InputFile {
   Status verify();
   // How many bytes of the file itself have been used.
   std::uint64_t position() const { return position_ - compressed_.size(); }
+  // The descriptor, unless the bytes come from a pipe or a decompressor, or start within the file.
+  std::optional<int> stored_descriptor() const {
+    return begin_ == 0 && decompressor_ == nullptr ? std::optional(descriptor_) : std::nullopt;
+  }
+  // Sets position() and at_end() for a reader that does not go through read().
+  void set_share_read(std::uint64_t part, std::uint64_t whole);
+  bool is_fed() const { return feed_ != nullptr; }
   // Whether the last read() met the end; false when stop() came before it, so that what was read
   // last may be cut anywhere.
   bool at_end() const { return at_end_; }

@@ -14,7 +14,7 @@ inline NullableBytes copy_field(NullableBytes bytes, char*& to) {
     return {};
   }
   const char* const from = to;
-  to = std::ranges::copy(bytes.view(), to).out;
+  to += bytes.view().copy(to, bytes.size());
   return ByteView(from, bytes.size());
 }
 

@@ -9,7 +9,7 @@
 #include <string>
 
 /// @file
-/// An export destination that writes JSON Lines or CSV files.
+/// An export destination that writes JSON Lines, CSV or Parquet files.
 
 namespace weir {
 
@@ -18,7 +18,8 @@ struct FileDestinationOptions {
   /// The file formats.
   enum class Format : std::uint8_t {
     kJsonLines,  ///< One JSON object per line.
-    kCsv         ///< Comma-separated values.
+    kCsv,        ///< Comma-separated values.
+    kParquet     ///< Apache Parquet, which needs the program `weir-parquet`.
   };
   /// How files are grouped into folders, by the records' timestamps in UTC or by the local start of
   /// their `ExportRecord::window`.
@@ -36,8 +37,12 @@ struct FileDestinationOptions {
   std::uint64_t roll_bytes = std::uint64_t{128} << 20U;
   /// All unfinished files are published after this time.
   Duration roll_interval = std::chrono::minutes(1);
-  /// The prefix of the CSV columns `key`, `partition`, `offset` and `timestamp`.
+  /// The prefix of the columns `key`, `partition`, `offset` and `timestamp`.
   std::string metadata_prefix = "_";
+  /// @cond INTERNAL
+  // That of the values in an application's recorded plan, for the types of Parquet columns.
+  std::string value_layout = {};
+  /// @endcond
 };
 
 /// Creates a destination that writes rolling files, each of which appears atomically

@@ -12,7 +12,7 @@ namespace weir {
 /// What cannot be detected in a file. Each member has the values of the option with its name, and
 /// an empty one is detected or has its default.
 struct FileFormat {
-  std::string input_format = {};  ///< `csv`, `jsonl` or `text`.
+  std::string input_format = {};  ///< `csv`, `jsonl`, `parquet` or `text`.
   std::string encoding = {};      ///< A name that iconv knows, or `binary` for unchanged bytes.
   std::string delimiter = {};     ///< The character between the fields of CSV.
   std::string decimal_mark = {};  ///< `point` or `comma`.

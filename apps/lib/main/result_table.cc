@@ -1,9 +1,7 @@
-#include "apps/lib/main/csv_results.h"
+#include "apps/lib/main/result_table.h"
 
 #include "apps/lib/export/core/cell_text.h"
 #include "apps/lib/input/object_splitter.h"
-#include "apps/lib/input/text/escape.h"
-#include "apps/lib/main/row_fields.h"
 
 #include <weir/state/internal/type_layout.h>
 
@@ -40,9 +38,9 @@ bool has_rank_column(const ResultForm& form) {
 
 }  // namespace
 
-CsvResults::CsvResults(ResultForms forms, exporting::CsvText text_form,
-                       std::vector<std::string> leading)
-    : topics_(std::move(forms)), leading_(std::move(leading)), text_form_(text_form) {
+ResultTable::ResultTable(ResultForms forms, std::unique_ptr<TableFormat> format,
+                         std::vector<std::string> leading)
+    : topics_(std::move(forms)), format_(std::move(format)), leading_(std::move(leading)) {
   if (topics_.size() > 1) {
     column_of("topic");
   }
@@ -50,51 +48,56 @@ CsvResults::CsvResults(ResultForms forms, exporting::CsvText text_form,
     column_of(name);
   }
   for (const auto& [topic, form] : topics_) {
-    const internal::OutputKeys& keys = form.keys();
-    const std::size_t elements = element_count(keys.layout());
-    for (std::size_t i = 1; i <= elements; ++i) {
-      column_of(fmt::format("key_{}", i));
-    }
-    if (elements == 0 && keys.has_key_column()) {
-      column_of("key");
-    }
-    if (keys.has_windows()) {
-      column_of("window_start");
-      column_of("window_end");
-    }
-    if (has_rank_column(form)) {
-      column_of("rank");
-    }
+    add_key_columns(form);
   }
   fixed_columns_ = columns_.size();
 }
 
-std::size_t CsvResults::column_of(const std::string& name) {
+void ResultTable::add_key_columns(const ResultForm& form) {
+  const internal::OutputKeys& keys = form.keys();
+  const std::size_t elements = element_count(keys.layout());
+  for (std::size_t i = 0; i < elements; ++i) {
+    column_of(fmt::format("key_{}", i + 1), type_of(keys.layout(), i, {}));
+  }
+  if (elements == 0 && keys.has_key_column()) {
+    column_of("key", type_of(keys.layout(), 0, {}));
+  }
+  if (keys.has_windows()) {
+    const exporting::DeclaredType time{{parquet::ColumnType::Kind::kTimestamp, 0, 3}};
+    column_of("window_start", time);
+    column_of("window_end", time);
+  }
+  if (has_rank_column(form)) {
+    column_of("rank");
+  }
+}
+
+std::size_t ResultTable::column_of(const std::string& name, const exporting::DeclaredType& type) {
   const auto [column, is_new] = columns_.try_emplace(name, columns_.size());
   if (is_new) {
-    header_ += header_.empty() ? "" : ",";
-    exporting::append_csv_text(name, header_);
-    cells_.emplace_back();
+    format_->add_column(name, type);
   }
   return column->second;
 }
 
-Status CsvResults::set_cell(const std::string& name, std::string_view text) {
-  return set_cell(column_of(name), name, text, exporting::CsvText::kGuarded);
-}
-
-Status CsvResults::set_cell(std::size_t column, const std::string& name, std::string_view text,
-                            exporting::CsvText form) {
-  if (text.find('\0') != std::string_view::npos) {
-    return exporting::column_error(name, "CSV cannot hold a NUL character; use -o json");
+// Several topics can give one column different types, so there the values decide.
+exporting::DeclaredType ResultTable::type_of(std::string_view layout, std::size_t element,
+                                             std::string_view member) const {
+  if (topics_.size() > 1) {
+    return {};
   }
-  cells_[column].clear();
-  exporting::append_csv_text(text, cells_[column], form);
-  return {};
+  const bool has_elements = element < element_count(layout);
+  const state::TypeLayout type = state::take_layout(layout);
+  return has_elements ? exporting::DeclaredType::of(type.arguments[element])
+                      : exporting::DeclaredType::of_member(type, member);
 }
 
-Status CsvResults::set_field(const std::string& name, std::string_view layout,
-                             std::string_view json) {
+Status ResultTable::set_text(const std::string& name, std::string_view text) {
+  return format_->set(column_of(name), {ExportValue::Kind::kString, {}, text});
+}
+
+Status ResultTable::set_field(const std::string& name, std::string_view layout,
+                              std::string_view json) {
   cli::recycle(arena_);
   parts_.clear();
   exporting::JsonSplitter splitter(arena_);
@@ -109,24 +112,23 @@ Status CsvResults::set_field(const std::string& name, std::string_view layout,
   for (std::size_t i = 0; i < parts_.size(); ++i) {
     std::string column =
         has_elements ? fmt::format("{}_{}", name, i + 1) : std::string(parts_[i].name);
-    std::size_t index = column_of(column);
-    if (!is_key && index < fixed_columns_) {
-      index = column_of(column.insert(0, "value."));
+    auto found = columns_.find(column);
+    if (!is_key && found != columns_.end() && found->second < fixed_columns_) {
+      found = columns_.find(column.insert(0, "value."));
     }
-    if (index >= kResultColumnsMax) {
+    if (found == columns_.end() && columns_.size() >= kResultColumnsMax) {
       return exporting::column_error(
-          column, fmt::format("CSV has at most {} columns; use -o json", kResultColumnsMax));
+          column, fmt::format("a table has at most {} columns; use -o json", kResultColumnsMax));
     }
-    const ExportValue& value = parts_[i].value;
-    const auto form =
-        value.kind == ExportValue::Kind::kString ? text_form_ : exporting::CsvText::kGuarded;
-    WEIR_TRY(value.kind == ExportValue::Kind::kNull ? Status()
-                                                    : set_cell(index, column, value.text, form));
+    const std::size_t index = found == columns_.end()
+                                  ? column_of(column, type_of(layout, i, parts_[i].name))
+                                  : found->second;
+    WEIR_TRY(format_->set(index, parts_[i].value));
   }
   return {};
 }
 
-Status CsvResults::set_value(const ResultForm& form, ByteView bytes) {
+Status ResultTable::set_value(const ResultForm& form, ByteView bytes) {
   const std::string_view layout = form.value_layout();
   const std::string json =
       is_shown_as_stored(form, layout, bytes) ? std::string(bytes) : form.value_json(bytes);
@@ -134,12 +136,13 @@ Status CsvResults::set_value(const ResultForm& form, ByteView bytes) {
     return set_field("value", layout, json);
   }
   const std::size_t comma = json.find(',');
-  cells_[column_of("rank")] = json.substr(1, comma - 1);
+  const std::string rank = json.substr(1, comma - 1);
+  WEIR_TRY(format_->set(column_of("rank"), {ExportValue::Kind::kNumber, rank, rank}));
   return set_field("value", layout.substr(kRankedLayout.size()),
                    json.substr(comma + 1, json.size() - comma - 2));
 }
 
-Status CsvResults::set_key(const ResultForm& form, ByteView bytes) {
+Status ResultTable::set_key(const ResultForm& form, ByteView bytes) {
   const std::optional<internal::OutputKeys::Window> window = form.keys().split(bytes);
   const std::string& layout = form.keys().layout();
   const ByteView key = window.has_value() ? window->key : bytes;
@@ -151,19 +154,17 @@ Status CsvResults::set_key(const ResultForm& form, ByteView bytes) {
   if (!window.has_value()) {
     return {};
   }
-  WEIR_TRY(set_cell("window_start", window->start));
-  return window->end.empty() ? Status() : set_cell("window_end", window->end);
+  WEIR_TRY(set_text("window_start", window->start));
+  return window->end.empty() ? Status() : set_text("window_end", window->end);
 }
 
-Status CsvResults::add(const std::string& topic, const RecordView& record,
-                       std::span<const std::string> leading) {
+Status ResultTable::add(const std::string& topic, const RecordView& record,
+                        std::span<const std::string> leading) {
   const ResultForm& form = topics_.at(topic);
-  for (std::string& cell : cells_) {
-    cell.clear();
-  }
-  WEIR_TRY(topics_.size() > 1 ? set_cell("topic", topic) : Status());
+  format_->begin_row();
+  WEIR_TRY(topics_.size() > 1 ? set_text("topic", topic) : Status());
   for (std::size_t i = 0; i < leading.size(); ++i) {
-    WEIR_TRY(leading[i].empty() ? Status() : set_cell(leading_.at(i), leading[i]));
+    WEIR_TRY(leading[i].empty() ? Status() : set_text(leading_.at(i), leading[i]));
   }
   if (!record.key.is_null()) {
     WEIR_TRY(set_key(form, record.key.view()));
@@ -171,28 +172,14 @@ Status CsvResults::add(const std::string& topic, const RecordView& record,
   if (!record.value.is_null()) {
     WEIR_TRY(set_value(form, record.value.view()));
   }
-  std::string rank;
-  append_unsigned(rank, row_count_++);
-  row_.clear();
-  append_unsigned(row_, cells_.size());
-  for (const std::string& cell : cells_) {
-    (row_ += cell) += ',';
-  }
-  return rows_.add(rank, ByteView(row_).substr(0, row_.size() - (cells_.empty() ? 0 : 1)));
+  return format_->end_row();
 }
 
-Status CsvResults::print(cli::Output& out) {
+Status ResultTable::print(cli::Output& out) {
   if (columns_.size() == fixed_columns_) {
     column_of("value");
   }
-  const bool escapes = cli::stdout_is_terminal();
-  out.line(escapes ? cli::escaped(header_) : header_);
-  return rows_.drain([&](ByteView row) {
-    const std::uint64_t missing = columns_.size() - take_unsigned(row);
-    escapes ? out.write(cli::escaped(row)) : out.write(row);
-    out.line(std::string(missing, ','));
-    return !out.broken();
-  });
+  return format_->print(out);
 }
 
 }  // namespace weir::main_program
