@@ -45,6 +45,9 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/setup-node@v5  # the linters need a newer one than Debian has
+        with:
+          node-version: 26
       - uses: actions/cache@v5
         with:
           path: ${{ env.CCACHE_DIR }}
