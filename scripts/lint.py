@@ -13,34 +13,16 @@ from pathlib import Path
 from lint_cpp import CppLinter
 from lint_js import lint_javascript
 from lint_scope import CPP, JAVASCRIPT, Finding, Scope, base_commit, changed_files, git, is_lintable, scope_of
+from python_tools import CACHE, install_tools, run_quietly
 
 ROOT = Path(__file__).resolve().parents[1]
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "weir"
 PYTHON_DIAGNOSTIC = re.compile(r"^(.+?\.py):(\d+):(?:\d+:)? (?!note:)(.*)$", re.MULTILINE)
-
-
-def run_quietly(*command: str | Path) -> None:
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
-    if result.returncode != 0:
-        sys.exit(f"{result.stdout}{result.stderr}lint: {' '.join(map(str, command))} failed")
-
-
-def install_python_tools() -> Path:
-    """Debian 12 has no ruff, so both tools are pinned in a virtual environment. Returns its bin directory."""
-    wanted = ROOT / "scripts/lint_requirements.txt"
-    environment = CACHE / "lint-tools"
-    installed = environment / wanted.name
-    if not installed.exists() or installed.read_text() != wanted.read_text():
-        run_quietly(sys.executable, "-m", "venv", "--clear", environment)
-        run_quietly(environment / "bin/pip", "install", "--no-compile", "--requirement", wanted)
-        installed.write_text(wanted.read_text())
-    return environment / "bin"
 
 
 def run_python_tool(tool: str, options: list[str], scopes: list[Scope]) -> Iterator[Finding]:
     if not scopes:
         return
-    command = [str(install_python_tools() / tool), *options, *(scope.path for scope in scopes)]
+    command = [str(install_tools("lint") / tool), *options, *(scope.path for scope in scopes)]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     findings = [Finding(path, int(line), text) for path, line, text in PYTHON_DIAGNOSTIC.findall(result.stdout)]
     if result.returncode != (1 if findings else 0):
