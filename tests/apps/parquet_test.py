@@ -108,7 +108,8 @@ class Reading(ParquetCase):
 
         self.command = lambda program, *arguments: [os.path.join(BIN, program), "forms", *arguments]
         [row] = forms("""'é"' AS "Text", 'NaN'::DOUBLE AS "CO(GT)", 9223372036854775807 AS namespace,
-                         '1969-12-31 23:59:58.5Z'::TIMESTAMPTZ AS ms, '2026-03-02 08:00:00.123456789'::TIMESTAMP_NS AS ns,
+                         '1969-12-31 23:59:58.5Z'::TIMESTAMPTZ AS ms,
+                         '2026-03-02 08:00:00.123456789'::TIMESTAMP_NS AS ns,
                          DATE '2026-03-02' AS day, [{shop: 'a', amount: 2, "at": to_timestamp(1772438400)}] AS sales""")
         self.assertEqual([row[name] for name in ("text", "co_gt", "namespace_", "s", "ms", "ns", "day")],
                          ['é"', "NaN", 2**63 - 1, None, -1500, "2026-03-02T08:00:00.123456789Z", 20514])
@@ -136,7 +137,8 @@ class Reading(ParquetCase):
             self.assertEqual(self.lines(kind, "--read", path, "--key", "symbol"), sums(rows), kind)
 
     def test_produce_writes_each_type_as_json(self):
-        path = self.save(r"""SELECT 'k' AS id, '2026-03-02 08:00:00.25Z'::TIMESTAMPTZ AS "at", true AS flag, (-128)::TINYINT AS tiny,
+        path = self.save(r"""SELECT 'k' AS id, '2026-03-02 08:00:00.25Z'::TIMESTAMPTZ AS "at", true AS flag,
+            (-128)::TINYINT AS tiny,
             18446744073709551615::UBIGINT AS huge, '-0.00000000000000000001'::DECIMAL(38,20) AS wide, -0.05 AS narrow,
             0.5::FLOAT AS half, '-inf'::DOUBLE AS low, DATE '0001-02-03' AS "day", TIME '23:59:59.000001' AS "time",
             TIMESTAMP '1900-01-01 00:00:00.5' AS "local", '\x00\xFF'::BLOB AS bytes, NULL::INT AS nothing,
@@ -202,17 +204,20 @@ class Writing(ParquetCase):
 
     def test_a_schema_gives_the_types(self):
         fields = {"price": {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 3},
-                  "at": {"type": "long", "logicalType": "timestamp-micros"}, "day": {"type": "int", "logicalType": "date"},
-                  "raw": "bytes", "rate": "double", "note": ["null", "string"], "tags": {"type": "array", "items": "int"}}
+                  "at": {"type": "long", "logicalType": "timestamp-micros"},
+                  "day": {"type": "int", "logicalType": "date"}, "raw": "bytes", "rate": "double",
+                  "note": ["null", "string"], "tags": {"type": "array", "items": "int"}}
         schema = self.file("row.avsc", json.dumps({"type": "record", "name": "Row", "fields": [
             {"name": name, "type": kind} for name, kind in fields.items()]}).encode())
         path = self.save(r"""SELECT 123456789012345678901234.567::DECIMAL(30,3) AS price, make_timestamptz(1) AS "at",
-            DATE '1960-03-02' AS "day", '\xFF'::BLOB AS raw, 'NaN'::DOUBLE AS rate, NULL::VARCHAR AS note, [1, 2] AS tags""")
+            DATE '1960-03-02' AS "day", '\xFF'::BLOB AS raw, 'NaN'::DOUBLE AS rate, NULL::VARCHAR AS note,
+            [1, 2] AS tags""")
         self.weir("topic", "create", "t")
         self.weir("produce", "t", path, "--value-schema", schema)
         source = f"(SELECT {', '.join(map(json.dumps, fields))} FROM {self.export('t')})"
         self.assertEqual(self.types(source), {**self.types(f"'{path}'"), "tags": "JSON"})
-        self.assertEqual(self.sql(f"SELECT COLUMNS(*)::VARCHAR FROM (SELECT * REPLACE (tags::INT[] AS tags) FROM {source})"),
+        source = f"(SELECT * REPLACE (tags::INT[] AS tags) FROM {source})"
+        self.assertEqual(self.sql(f"SELECT COLUMNS(*)::VARCHAR FROM {source}"),
                          self.sql(f"SELECT COLUMNS(*)::VARCHAR FROM '{path}'"))
 
     def test_without_a_schema_the_first_file_fixes_the_types(self):
@@ -220,12 +225,14 @@ class Writing(ParquetCase):
         self.weir("produce", "t", stdin=b'{"n":1,"x":1,"wide":0.1234567890123456789e1,"any":1,"later":null}\n'
                                         b'{"n":2,"x":1.5,"any":"a"}\n')
         types = self.types(self.export("t"))
-        self.assertEqual([types[name] for name in ("n", "x", "wide", "any")], ["BIGINT", "DOUBLE", "DECIMAL(38,18)", "JSON"])
-        self.weir("produce", "t", stdin=b'{"n":3.0,"later":true,"new":"b"}\n{"n":4.5}\n{"x":9007199254740993}\n{"n":5}\n')
+        self.assertEqual([types[name] for name in ("n", "x", "wide", "any")],
+                         ["BIGINT", "DOUBLE", "DECIMAL(38,18)", "JSON"])
+        self.weir("produce", "t",
+                  stdin=b'{"n":3.0,"later":true,"new":"b"}\n{"n":4.5}\n{"x":9007199254740993}\n{"n":5}\n')
         self.export("t", code=1)
         self.assertRegex(self.stderr, "column .n.: its Parquet type, int64, would change the value \"4.5\"")
         source = self.export("t", "--on-error", "skip")
-        self.assertEqual(self.sql(f"""SELECT _offset, n, x, wide::VARCHAR, "any", later, new FROM {source} ORDER BY 1"""),
+        self.assertEqual(self.sql(f'SELECT _offset, n, x, wide::VARCHAR, "any", later, new FROM {source} ORDER BY 1'),
                          [[0, 1, 1, "1.234567890123456789", "1", None, None], [1, 2, 1.5, None, '"a"', None, None],
                           [2, 3, None, None, None, True, "b"], [5, 5, None, None, None, None, None]])
 
@@ -246,7 +253,8 @@ class Writing(ParquetCase):
                     export.send_signal(signal.SIGKILL)
         records = map(json.loads, self.weir("consume", "t", "-o", "json").splitlines())
         self.assertEqual(
-            self.sql(f"SELECT _partition, _offset, _key, epoch_ms(_timestamp), price, note FROM {self.export('t')} ORDER BY ALL"),
+            self.sql(f"""SELECT _partition, _offset, _key, epoch_ms(_timestamp), price, note FROM {self.export("t")}
+                         ORDER BY ALL"""),
             sorted([record["partition"], record["offset"], record["key"], record["timestamp"],
                     *map(json.loads(record["value"]).get, ("price", "note"))] for record in records))
 
