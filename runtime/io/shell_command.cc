@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <csignal>
 #include <fcntl.h>
+#include <filesystem>
 #include <poll.h>
 #include <spawn.h>
 #include <sys/wait.h>
@@ -26,12 +27,27 @@ Error cannot_start(int error) {
                       std::generic_category().message(error))};
 }
 
+void close_other_files(posix_spawn_file_actions_t& files) {
+#if __GLIBC_PREREQ(2, 34)
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+#else
+  // It is no error if one of them has been closed by then.
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc/self/fd", error), end;
+       !error && entry != end; entry.increment(error)) {
+    if (const int descriptor = std::stoi(entry->path().filename()); descriptor > STDERR_FILENO) {
+      posix_spawn_file_actions_addclose(&files, descriptor);
+    }
+  }
+#endif
+}
+
 Result<pid_t> spawn_shell(std::string command, int output) {
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
   posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  close_other_files(files);
   // The calling thread may block or ignore signals.
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);

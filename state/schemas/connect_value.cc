@@ -293,9 +293,11 @@ Status fit_duration(JsonTree& value, const JsonShape& shape) {
     nanos = nanos_of_clock(value.text);
   }
   const WideTicks divisor = WideTicks{shape.tick_numerator} * kConnectNanosPerSecond;
-  WideTicks scaled = 0;
-  if (!nanos || __builtin_mul_overflow(*nanos, WideTicks{shape.tick_denominator}, &scaled) ||
-      scaled % divisor != 0 || scaled / divisor > INT64_MAX || scaled / divisor < INT64_MIN) {
+  const WideTicks limit = (WideTicks{1} << 126U) / shape.tick_denominator;
+  const bool is_in_range = nanos && *nanos <= limit && *nanos >= -limit;
+  const WideTicks scaled = is_in_range ? *nanos * shape.tick_denominator : 0;
+  if (!is_in_range || scaled % divisor != 0 || scaled / divisor > INT64_MAX ||
+      scaled / divisor < INT64_MIN) {
     return connect_misfit(
         value, "does not fit the member's duration; declare a finer one, or std::string");
   }

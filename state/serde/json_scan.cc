@@ -83,10 +83,11 @@ void append_code_point(unsigned code, std::string& text) {
   constexpr Wide kNanosPerSecond = 1'000'000'000;
   const Wide nanos = (time.seconds.count() * kNanosPerSecond) + time.fraction.count();
   const Wide divisor = shape.tick_numerator * kNanosPerSecond;
-  Wide scaled = 0;
-  if (__builtin_mul_overflow(nanos, Wide{shape.tick_denominator}, &scaled)) {
+  // For arm64, clang turns __builtin_mul_overflow of this type into a call that libgcc lacks.
+  if ((nanos < 0 ? -nanos : nanos) > (Wide{1} << 126U) / shape.tick_denominator) {
     return false;
   }
+  const Wide scaled = nanos * shape.tick_denominator;
   const Wide ticks = (scaled / divisor) - (scaled % divisor < 0 ? 1 : 0);
   return ticks >= INT64_MIN && ticks <= INT64_MAX &&
          store_json_integer(static_cast<std::int64_t>(ticks), shape, value);
