@@ -2,12 +2,11 @@
 #include <weir/runtime/internal/word_mask.h>
 #include <weir/runtime/words.h>
 
-#include <utf8proc.h>
-
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstring>
+#include <utf8proc.h>
 #include <utility>
 
 namespace weir {
@@ -44,15 +43,19 @@ std::size_t read_character(std::string_view text, std::int32_t& character) {
   return size > 0 ? static_cast<std::size_t>(size) : 0;
 }
 
+bool is_mark(std::int32_t character) {
+  const utf8proc_category_t category = utf8proc_category(character);
+  return category >= UTF8PROC_CATEGORY_MN && category <= UTF8PROC_CATEGORY_ME;
+}
+
 // Combining marks, joiners and soft hyphens continue a word but do not start one. A character that
 // is newer than the tables counts as a letter.
 bool separates_words(std::int32_t character, bool follows_word) {
-  const utf8proc_category_t category = utf8proc_category(character);
-  if ((category >= UTF8PROC_CATEGORY_MN && category <= UTF8PROC_CATEGORY_ME) || character == 0xAD ||
-      character == 0x200C || character == 0x200D || character == 0x2060) {
+  if (is_mark(character) || character == 0xAD || character == 0x200C || character == 0x200D ||
+      character == 0x2060) {
     return !follows_word;
   }
-  return category > UTF8PROC_CATEGORY_NL;  // after the letters, the marks and the digits
+  return utf8proc_category(character) > UTF8PROC_CATEGORY_NL;  // no letter or digit
 }
 
 // Replaces the non-ASCII separators by 0.
@@ -92,18 +95,30 @@ void append_folded(std::string_view text, std::string& out) {
   out.append(reinterpret_cast<const char*>(characters.data()), static_cast<std::size_t>(size));
 }
 
-// Only the stretches around other characters than ASCII go through the library. One starts with the
-// character before them, which a mark may follow.
+// The size of the first character and of those after it that are not ASCII; 0 if it is not valid.
+// utf8proc sorts marks in quadratic time, so a stretch ends after 30 of them in a row, the limit of
+// Unicode's stream-safe format. Its version 2.8 also drops U+11A7 after a Hangul syllable.
+std::size_t stretch_size(std::string_view text) {
+  constexpr int kMarksMax = 30;
+  std::int32_t character = 0;
+  std::size_t end = read_character(text, character);
+  for (int marks = 0;
+       end > 0 && end < text.size() && static_cast<unsigned char>(text[end]) >= 0x80U;) {
+    const std::size_t size = read_character(text.substr(end), character);
+    marks = size > 0 && is_mark(character) ? marks + 1 : 0;
+    if (size == 0 || marks > kMarksMax || character == 0x11A7) {
+      break;
+    }
+    end += size;
+  }
+  return end;
+}
+
 std::string fold_unicode(std::string_view text) {
-  const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80U; };
   std::string result;
   result.reserve(text.size());
   while (!text.empty()) {
-    std::size_t end = is_ascii(text.front()) ? 1 : 0;
-    std::int32_t character = 0;
-    for (std::size_t size = 1; size > 0 && end < text.size() && !is_ascii(text[end]); end += size) {
-      size = read_character(text.substr(end), character);
-    }
+    const std::size_t end = stretch_size(text);
     if (end > 1) {
       append_folded(text.substr(0, end), result);
     } else {

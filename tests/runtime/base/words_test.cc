@@ -41,6 +41,7 @@ TEST(UnicodeWords, GivesOneWordForAllCanonicalForms) {
   expect_one_word("\u212b \u00c5 A\u030a", 3, "\u00e5");
   expect_one_word("\u1e69 s\u0323\u0307 S\u0307\u0323", 3, "\u1e69");
   expect_one_word("\ud55c \u1112\u1161\u11ab", 2, "\ud55c");
+  expect_one_word("\uac00\u11a7 \u1100\u1161\u11a7", 2, "\uac00\u11a7");
   expect_one_word("\u01f0 J\u030c", 2, "\u01f0");
   expect_one_word("\u0130z I\u0307z iz", 3, "iz");
   expect_one_word("\u0958 \u0915\u093c", 2, "\u0915\u093c");
