@@ -28,7 +28,7 @@ dependencies:
   - libcurl >=7.87
   - libiconv
   - liblzma-devel
-  - libparquet
+  - libparquet >=25
   - libpq
   - libprotobuf
   - librdkafka >=2.0.2

@@ -9,7 +9,7 @@ set(WEIR_ARROW_WHEEL ${weir_cache}/weir/arrow/pyarrow CACHE PATH "The folder of 
 # A conda environment that is merely on PATH has another C++ library.
 find_package(Parquet CONFIG QUIET NO_SYSTEM_ENVIRONMENT_PATH)
 file(GLOB wheel_libraries ${WEIR_ARROW_WHEEL}/libparquet.so.* ${WEIR_ARROW_WHEEL}/libarrow.so.*)
-if(TARGET Parquet::parquet_shared AND Parquet_VERSION VERSION_GREATER_EQUAL 27)
+if(TARGET Parquet::parquet_shared AND Parquet_VERSION VERSION_GREATER_EQUAL 25)
   set(arrow Parquet::parquet_shared)
 elseif(wheel_libraries)
   set(arrow weir_arrow_wheel)
@@ -18,7 +18,7 @@ elseif(wheel_libraries)
   target_link_libraries(${arrow} INTERFACE ${wheel_libraries})
   install(PROGRAMS ${wheel_libraries} DESTINATION ${CMAKE_INSTALL_LIBDIR}/weir COMPONENT parquet)
 else()
-  message(STATUS "Parquet is not available; run scripts/setup --parquet, or install Apache Arrow 27 or later")
+  message(STATUS "Parquet is not available; run scripts/setup --parquet, or install Apache Arrow 25 or later")
   return()
 endif()
 

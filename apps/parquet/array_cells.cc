@@ -101,6 +101,17 @@ CellSource time_of_day_cells(const arrow::Array& array) {
       });
 }
 
+// A bare count would lose its unit.
+CellSource duration_cells(const arrow::Array& array) {
+  const int scale = scale_of(static_cast<const arrow::DurationType&>(*array.type()).unit());
+  return written_cells(array, kText,
+                       [count = number_cells<std::int64_t>(array, kNumber, scale)](
+                           std::int64_t i, std::string& text) {
+                         append_json(count(i), text = "PT");
+                         text += 'S';
+                       });
+}
+
 bool is_text(std::string_view bytes) {
   return std::ranges::all_of(bytes,
                              [](char byte) { return static_cast<signed char>(byte) >= 0; }) ||
@@ -211,7 +222,6 @@ CellSource leaf_cells(const arrow::Array& array, const LeafTraits& leaf) {
     case INT32:
       return number_cells<std::int32_t>(array);
     case INT64:
-    case DURATION:
       return number_cells<std::int64_t>(array);
     case UINT8:
       return number_cells<std::uint8_t>(array);
@@ -243,6 +253,8 @@ CellSource leaf_cells(const arrow::Array& array, const LeafTraits& leaf) {
       return time_of_day_cells<std::int32_t>(array);
     case TIME64:
       return time_of_day_cells<std::int64_t>(array);
+    case DURATION:
+      return duration_cells(array);
     case TIMESTAMP:
       return number_cells<std::int64_t>(
           array, leaf.is_utc ? kInstant : kLocalTime,

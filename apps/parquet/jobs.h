@@ -6,9 +6,9 @@ namespace weir::parquet {
 
 // Both work on kFileDescriptor, and can throw Arrow's exceptions. The caller sends the outcome.
 
-// Sends a row with the number of rows and the names of the columns. It receives a row with a cell for
-// each column to read: its index, with a scale of 1 if nested bytes must never look like text. Then
-// it sends the rows.
+// Sends a row with the number of rows and the names of the columns. It receives a row with a cell
+// for each column to read: its index, with the bits of the request as the scale. Then it sends the
+// rows.
 Status read_file(Channel& channel);
 // Receives a row with the name and the ColumnType of each column, and then the rows.
 Status write_file(Channel& channel);

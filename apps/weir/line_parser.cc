@@ -89,7 +89,7 @@ LineParser::LineParser(const ProduceOptions& options, const std::string& path)
       reads_csv_(is_csv_input(options, path)),
       named_fields_(options) {}
 
-Status LineParser::check_field_options() const {
+Status LineParser::check_field_options(const std::string& path) const {
   if ((reads_csv_ || has_named_fields(options_)) &&
       (parses_key_ || options_.parse_partition || reads_json_ || reads_fields_)) {
     return Error(
@@ -111,10 +111,15 @@ Status LineParser::check_field_options() const {
     return Error(Errc::kInvalidArgument,
                  "--records applies to JSON; omit it for CSV and for lines with separators");
   }
-  if (!reads_csv_ && !options_.timestamp_field && has_time_options(options_.format)) {
-    return Error(Errc::kInvalidArgument,
-                 "--time-zone, --date-format and --time-unit apply to CSV or to one member of JSON "
-                 "Lines; add --input-format csv or --timestamp-field");
+  const bool has_typed_parquet =
+      !options_.schemas.value.schema.empty() &&
+      (options_.input_format == "parquet" || content_extension(path) == ".parquet");
+  if (!reads_csv_ && !has_typed_parquet && !options_.timestamp_field &&
+      has_time_options(options_.format)) {
+    return Error(
+        Errc::kInvalidArgument,
+        "--time-zone, --date-format and --time-unit apply to CSV or to one member of JSON "
+        "Lines; add --input-format csv or --timestamp-field, or for Parquet --value-schema");
   }
   if (!options_.key_format.empty() && !options_.schemas.key.schema.empty()) {
     return Error(Errc::kInvalidArgument,
@@ -194,7 +199,7 @@ Result<LineParser> LineParser::create(const ProduceOptions& options,
                  "--input-format fields finds the key and the partition itself; omit --parse-key "
                  "and --parse-partition");
   }
-  WEIR_TRY(parser.check_field_options());
+  WEIR_TRY(parser.check_field_options(paths.front()));
   WEIR_TRY(check_paths(options, paths, notices));
   parser.csv_.format = options.format;
   if (options.null_marker) {

@@ -44,7 +44,7 @@ class LineParser {
 
  private:
   LineParser(const ProduceOptions& options, const std::string& path);
-  Status check_field_options() const;
+  Status check_field_options(const std::string& path) const;
   log::ProducerRecord new_record() const;
   Status take_named_fields(std::string_view object, log::ProducerRecord& record);
   void set_timestamp(Timestamp time, log::ProducerRecord& record);

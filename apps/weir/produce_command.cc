@@ -50,7 +50,7 @@ std::uint64_t total_bytes(const std::vector<std::string>& paths) {
 // Calls `take` with the JSON and the number of each row, or only reads them if it is empty.
 Status read_parquet(InputFile& file, const std::string& path, const LineParser& parser,
                     const std::function<Status(const LineReader::Line&)>& take) {
-  ParquetInput rows(file, path, parser.parquet_columns());
+  ParquetInput rows(file, path, parser.parquet_columns(), parser.csv_options().format);
   WEIR_TRY(rows.open());
   for (std::string json;;) {
     WEIR_TRY_ASSIGN(const std::optional<std::string_view> row, rows.next());
@@ -166,8 +166,13 @@ class ProduceRun {
   Status send_file(Backfill& backfill, const std::string& path) {
     WEIR_TRY_ASSIGN(const bool has_parquet, parser_.reads_parquet(*input_, path));
     if (has_parquet) {
-      return read_parquet(*input_, path, parser_,
-                          [&](const LineReader::Line& row) { return send(backfill, row); });
+      const CsvInput::Options& how = parser_.csv_options();
+      JsonMembers times(timestamp_fields(how.values), how.times, notices_);
+      return read_parquet(*input_, path, parser_, [&](const LineReader::Line& row) {
+        const Result<std::string_view> json = times.convert(row.text, row.number);
+        return json.ok() ? send(backfill, {*json, row.number})
+                         : refuse(row, json.error().message());
+      });
     }
     return parser_.reads_csv() ? send_rows(backfill) : send_lines(backfill);
   }

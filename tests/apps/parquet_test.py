@@ -101,6 +101,11 @@ class Reading(ParquetCase):
         self.run_program("price_bars", "--load", path, "--partitions", "4")
         self.assertEqual(self.run_program("price_bars", "--replay"), expected)
 
+    def test_a_column_precedes_a_folder_with_a_similar_name(self):
+        os.mkdir(self.folder + "/symbol=other")
+        path = self.save(trades().replace("AS symbol", 'AS "Symbol"'), "symbol=other/rows.parquet")
+        self.assertEqual(self.bars(path), self.bars(self.save(trades())))
+
     def test_members_get_exact_values_or_refuse_them(self):
         def forms(query, **keywords):
             output = self.run_program("files_program", "--read", self.save("SELECT " + query), "-o", "json", **keywords)
@@ -125,6 +130,7 @@ class Reading(ParquetCase):
         for query, message in ((f"SELECT * EXCLUDE size FROM ({trades()})", "matches the member size"),
                                (trades(at=f"if(i = 2500, NULL, {INSTANT})"), "rows.parquet:2501: .*at"),
                                (trades(price="DECIMAL(9,2) + if(i = 70, 0.001, 0)"), "rows.parquet:71: .*price"),
+                               (trades(at="1::VARIANT"), 'column "at" .*VARIANT'),
                                (trades(at="INTERVAL 1 DAY"), 'column "at" .*Interval')):
             self.assertEqual(self.bars(self.save(query), code=1), b"")
             self.assertRegex(self.stderr, message)
@@ -135,6 +141,19 @@ class Reading(ParquetCase):
         path = self.save("""SELECT symbol AS "Symbol", size, "at"::TIMESTAMPTZ AS "at" FROM 'ticks.json'""")
         for kind in "bare", "protobuf", "avro", "json":
             self.assertEqual(self.lines(kind, "--read", path, "--key", "symbol"), sums(rows), kind)
+
+    def test_produce_applies_the_zone_to_the_times_of_a_schema_or_refuses(self):
+        instant = {"type": "long", "logicalType": "timestamp-millis"}
+        schema = self.file("row.avsc", json.dumps({"type": "record", "name": "Row", "fields": [
+            {"name": "t", "type": instant},
+            {"name": "more", "type": {"type": "array", "items": instant}, "default": []}]}).encode())
+        options = ("--value-schema", schema, "--time-zone", "Europe/Berlin")
+        self.weir("topic", "create", "t")
+        self.weir("produce", "t", self.save("SELECT TIMESTAMP '2026-07-01 12:00' AS t"), *options)
+        self.weir("produce", "t", self.save("SELECT TIMESTAMP '2026-07-01 12:00' AS t, [t] AS more"), *options, code=1)
+        self.assertRegex(self.stderr, 'column "more" .* nested times without a zone')
+        self.assertRegex(self.weir("consume", "t", "--value-format", "schema").decode(),
+                         r'^{"t":"2026-07-01T10:00:00(.000)?Z","more":\[\]}\n$')
 
     def test_produce_writes_each_type_as_json(self):
         path = self.save(r"""SELECT 'k' AS id, '2026-03-02 08:00:00.25Z'::TIMESTAMPTZ AS "at", true AS flag,
@@ -178,6 +197,13 @@ class Damage(ParquetCase):
                 self.assertEqual(self.run_program(program, *arguments, code=1), b"")
                 self.assertRegex(self.stderr, message)
                 self.assertEqual(self.weir("consume", "trades"), b"")
+
+    def test_values_beyond_the_number_of_rows(self):
+        content = pathlib.Path(self.save(trades(37))).read_bytes()
+        # In the footer, a row group's num_rows is the last field of type i64 with the value 37, in zigzag form.
+        place = content.rindex(b"\x16\x4a") + 1
+        self.bars(self.file("bad.parquet", content[:place] + b"\x48" + content[place + 1:]), code=1)
+        self.assertIn("more values than the file has rows", self.stderr)
 
 
 class Writing(ParquetCase):

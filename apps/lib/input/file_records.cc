@@ -43,16 +43,6 @@ Result<bool> starts_like_json(InputFile& file, const FileFormat& format) {
   }
 }
 
-std::vector<std::string> timestamp_fields(const SchemaLayout& schema) {
-  std::vector<std::string> names;
-  for (const SchemaField& field : schema.fields) {
-    if (field.type == SchemaField::Type::kTimestamp) {
-      names.push_back(field.name);
-    }
-  }
-  return names;
-}
-
 class FileRecords {
  public:
   FileRecords(InputFile& file, const RecordType& type, const FileFormat& format, Notices& notices)
@@ -140,7 +130,7 @@ class FileRecords {
                       "with WEIR_JSON, whose members name the columns",
                       file_.name(), type_.layout));
     }
-    ParquetInput rows(file_, path, column_layout());
+    ParquetInput rows(file_, path, column_layout(), format_);
     WEIR_TRY(rows.open());
     return decode_rows({std::bind_front(&ParquetInput::fill, &rows),
                         [&](Notices& own) { return make_parquet_converter(how_, rows, own); }},

@@ -25,6 +25,17 @@ std::string shown_names(const Range& named) {
   return shown_cell(fmt::format("{}", fmt::join(names, ", ")));
 }
 
+std::string folder_cell(std::string_view text) {
+  using parquet::Cell;
+  const bool is_null = text == "__HIVE_DEFAULT_PARTITION__";
+  std::string cell;
+  parquet::append_cell(
+      is_null ? Cell()
+              : Cell::of_text(is_utf8(text) ? Cell::Kind::kText : Cell::Kind::kBytes, text),
+      cell);
+  return cell;
+}
+
 }  // namespace
 
 Result<bool> is_parquet(InputFile& file, const std::string& path, const FileFormat& format) {
@@ -88,21 +99,16 @@ Status ParquetInput::open() {
     const std::size_t equals = folder.native().find('=');
     const std::string name = internal::percent_decoded(folder.native().substr(0, equals));
     if (equals != std::string::npos && equals > 0 &&
-        std::ranges::count(columns, name, &Column::name) == 0) {
-      const std::string text = internal::percent_decoded(folder.native().substr(equals + 1));
-      const bool is_null = text == "__HIVE_DEFAULT_PARTITION__" || text == "NULL";
-      std::string cell;
-      parquet::append_cell(
-          is_null ? parquet::Cell() : parquet::Cell::of_text(parquet::Cell::Kind::kText, text),
-          cell);
-      columns.push_back({name, std::move(cell)});
+        find_named(columns, name, &Column::name) == columns.end()) {
+      columns.push_back(
+          {name, folder_cell(internal::percent_decoded(folder.native().substr(equals + 1)))});
     }
   }
   return choose(columns);
 }
 
 Status ParquetInput::choose(const std::vector<Column>& columns) {
-  std::vector<std::pair<const Column*, const SchemaField*>> chosen;
+  Chosen chosen;
   for (const SchemaField& field : wanted_.fields) {
     const auto column = find_named(columns, field.name, &Column::name);
     if (column != columns.end() &&
@@ -125,9 +131,22 @@ Status ParquetInput::choose(const std::vector<Column>& columns) {
                                 shown_names(columns), shown_names(wanted_.fields))});
   }
   std::ranges::sort(chosen);  // the folders come last
+  return request(chosen, columns);
+}
+
+Status ParquetInput::request(const Chosen& chosen, const std::vector<Column>& columns) {
   const bool is_protobuf = wanted_.format == SchemaFormat::kProtobuf;
-  std::string request;
+  const bool converts_top_level = has_zone_ && !wanted_.is_struct;
+  const auto bits =
+      static_cast<std::uint8_t>((is_protobuf ? parquet::kOpaqueNestedBytes : 0) |
+                                (converts_top_level ? parquet::kNoNestedLocalTimes : 0));
+  std::string wanted;
   for (const auto& [column, field] : chosen) {
+    if (std::ranges::count(columns, column->name, &Column::name) > 1) {
+      return failure(
+          {Errc::kInvalidRecord, fmt::format("it has several columns named {}; rename one of them",
+                                             shown_cell(column->name))});
+    }
     names_.push_back(field == nullptr ? column->name : field->name);
     labels_.push_back((labels_.empty() ? "{" : ",") + json_string(names_.back()) + ":");
     is_base64_.push_back(is_protobuf && field != nullptr &&
@@ -135,12 +154,10 @@ Status ParquetInput::choose(const std::vector<Column>& columns) {
     if (column->constant) {
       constants_ += *column->constant;
     } else {
-      parquet::append_cell({parquet::Cell::Kind::kNumber, static_cast<std::uint8_t>(is_protobuf),
-                            column - columns.data()},
-                           request);
+      parquet::append_cell({parquet::Cell::Kind::kNumber, bits, column - columns.data()}, wanted);
     }
   }
-  converter_->channel().send_row(request);
+  converter_->channel().send_row(wanted);
   return {};
 }
 

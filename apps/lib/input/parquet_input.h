@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::cli {
@@ -28,8 +29,11 @@ Result<bool> is_parquet(InputFile& file, const std::string& path, const FileForm
 class ParquetInput {
  public:
   // Without `wanted` fields, all columns are read. `input` outlives it.
-  ParquetInput(InputFile& input, std::string path, SchemaLayout wanted)
-      : input_(input), path_(std::move(path)), wanted_(std::move(wanted)) {}
+  ParquetInput(InputFile& input, std::string path, SchemaLayout wanted, const FileFormat& format)
+      : input_(input),
+        path_(std::move(path)),
+        wanted_(std::move(wanted)),
+        has_zone_(!format.time_zone.empty()) {}
 
   // Errors: kInvalidRecord, also if a column is missing; kIo; those of ConverterProcess.
   Status open();
@@ -52,13 +56,17 @@ class ParquetInput {
     std::optional<std::string> constant = {};  // the cell of a folder
   };
 
+  using Chosen = std::vector<std::pair<const Column*, const SchemaField*>>;
+
   Result<int> descriptor();
   Status choose(const std::vector<Column>& columns);
+  Status request(const Chosen& chosen, const std::vector<Column>& columns);
   Error failure(const Error& error) const;
 
   InputFile& input_;
   const std::string path_;
   const SchemaLayout wanted_;
+  const bool has_zone_;
   parquet::TemporaryFile copy_{nullptr, std::fclose};
   std::unique_ptr<parquet::ConverterProcess> converter_;  // null after the end
   std::vector<std::string> names_;

@@ -66,4 +66,14 @@ SchemaLayout struct_layout(const state::TypeLayout& type) {
   return layout;
 }
 
+std::vector<std::string> timestamp_fields(const SchemaLayout& schema) {
+  std::vector<std::string> names;
+  for (const SchemaField& field : schema.fields) {
+    if (field.type == SchemaField::Type::kTimestamp) {
+      names.push_back(field.name);
+    }
+  }
+  return names;
+}
+
 }  // namespace weir::cli

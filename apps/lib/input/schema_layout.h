@@ -31,5 +31,7 @@ bool is_char_type(const state::TypeLayout& type);
 TimeUnit time_unit_of(const state::TypeLayout& type);
 // Requires: `type` is an object.
 SchemaLayout struct_layout(const state::TypeLayout& type);
+// The names of its fields of that type.
+std::vector<std::string> timestamp_fields(const SchemaLayout& schema);
 
 }  // namespace weir::cli

@@ -16,6 +16,10 @@ inline constexpr std::size_t kRowBytesMax = 16U << 20U;
 // In weir-parquet. The socket is its standard input.
 inline constexpr int kFileDescriptor = 3;
 
+// The bits of a request for a column.
+inline constexpr unsigned kOpaqueNestedBytes = 1;   // they must never look like text
+inline constexpr unsigned kNoNestedLocalTimes = 2;  // refuse the column if it has any
+
 // One end of the socket between a program and weir-parquet. Each sends rows of cells, and then an
 // end or an error.
 //
