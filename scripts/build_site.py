@@ -27,6 +27,8 @@ FENCE = re.compile(r"^( *```+)(\w*)[^\n]*(\n.*?^\1$)", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"(?<=\]\()(?![a-z]+:)[^)#\s]+")
 # Code is matched first, so that what looks like a link in it stays as it is.
 CODE_OR_LINK = re.compile(rf"{FENCE.pattern}|`[^`]+`|(?P<link>{LINK.pattern})", FENCE.flags)
+# Unlike GitHub, the generator needs a blank line between a paragraph and a list.
+PARAGRAPH_BEFORE_LIST = re.compile(r"\n\n(?![-| `#]|\d+\. )(?:(?!- ).+\n)+(?=- )")
 
 
 def place_of(source: Path) -> Path:
@@ -40,7 +42,7 @@ def place_of(source: Path) -> Path:
 def markdown_of(source: Path) -> str:
     if source.suffix == ".md":
         api = "\n[Browse the classes and functions](../../api/index.html).\n" if source == API_PAGE else ""
-        return source.read_text("utf-8").replace("\n", f"\n{api}", 1)
+        return PARAGRAPH_BEFORE_LIST.sub(r"\g<0>\n", source.read_text("utf-8")).replace("\n", f"\n{api}", 1)
     heading = f"---\nsearch:\n  exclude: true\n---\n# `{source.relative_to(ROOT)}`\n\n"
     if source.is_dir():
         return heading + "".join(f"- [`{entry.name}`]({source.name}/{entry.name})\n"
