@@ -125,8 +125,9 @@ class ApplicationIncidents(IncidentCase):
         self.until(lambda: [one["key"]["format"] for one in self.server.get("topics/hourly-maxima/records")["records"]],
                    ["windowed"])
         self.click("hourly-maxima", "tbody")
-        self.until(lambda: [[cell.split("]")[-1] for cell in row] for row in self.rows("records", "Key", "Value")],
-                   [["hall@2026-03-01T09:00:00Z/2026-03-01T10:00:00Z", "20"]])
+        columns = "Key", "Window start", "Window end", "Value"
+        self.until(lambda: [[cell.split("]")[-1] for cell in row] for row in self.rows("records", *columns)],
+                   [["hall", "2026-03-01 09:00:00Z", "2026-03-01 10:00:00Z", "20"]])
 
     def test_a_poison_record_a_held_window_and_a_dead_directory(self):
         self.weir("topic", "create", "readings", "--partitions", "2")

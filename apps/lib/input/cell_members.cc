@@ -136,8 +136,9 @@ void CellMembers::bind(const JsonShape& shape) {
   for (const internal::JsonMember& member : shape.members) {
     const auto cell =
         static_cast<std::size_t>(std::ranges::find(names_, member.name) - names_.begin());
-    (cell < names_.size() ? targets_[cell] : targets_.emplace_back()) = {&member.shape(),
-                                                                         member.locate};
+    Target& target = cell < names_.size() ? targets_[cell] : targets_.emplace_back();
+    target.shape = &member.shape();
+    target.locate = member.locate;
   }
   if (shape.kind != JsonShape::Kind::kObject ||
       std::ranges::count(targets_, nullptr, &Target::shape) > 0) {

@@ -23,7 +23,7 @@ constexpr std::size_t kLineBytesMax = 1'000'000;
 // Whether the first line that is no blank line, comment or Markdown fence starts like JSON.
 Result<bool> starts_like_json(InputFile& file, const FileFormat& format) {
   for (std::size_t seen = 0;;) {
-    WEIR_TRY_ASSIGN(const std::string_view bytes, file.peek());
+    WEIR_TRY_ASSIGN(const std::string_view bytes, file.peek(seen));
     TextDecoder decoder(format.encoding);
     const Result<std::string_view> decoded = decoder.decode(bytes);
     std::string_view text = decoded.ok() ? *decoded : "?";  // the reader reports the error

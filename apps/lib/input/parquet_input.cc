@@ -48,7 +48,7 @@ Result<bool> is_parquet(InputFile& file, const std::string& path, const FileForm
   for (std::size_t seen = SIZE_MAX;
        head.size() != seen && head.size() < kStart.size() && kStart.starts_with(head);) {
     seen = head.size();
-    WEIR_TRY_ASSIGN(head, file.peek());
+    WEIR_TRY_ASSIGN(head, file.peek(seen));
   }
   return head.starts_with(kStart) || content_extension(path) == ".parquet";
 }

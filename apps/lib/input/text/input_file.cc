@@ -121,6 +121,7 @@ void InputFile::set_share_read(std::uint64_t part, std::uint64_t whole) {
     position_ = static_cast<std::uint64_t>(static_cast<double>(status.st_size) *
                                            static_cast<double>(part) / static_cast<double>(whole));
   }
+  peeked_.clear();
   at_end_ = part == whole;
 }
 
@@ -225,7 +226,10 @@ Result<std::string_view> InputFile::read_decompressed() {
   return std::string_view(content_).substr(0, *size);
 }
 
-Result<std::string_view> InputFile::peek() {
+Result<std::string_view> InputFile::peek(std::size_t seen) {
+  if (peeked_.size() > seen) {
+    return std::string_view(peeked_);
+  }
   WEIR_TRY_ASSIGN(const std::string_view more, read_content());
   return std::string_view(peeked_ += more);
 }

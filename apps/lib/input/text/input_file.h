@@ -49,8 +49,9 @@ class InputFile {
   // The next bytes, valid until the next call; empty at the end or after stop(). Blocks.
   // Errors: kIo, the Decompressor's.
   Result<std::string_view> read();
-  // Reads more, and returns all the bytes that the next read() returns. Blocks.
-  Result<std::string_view> peek();
+  // Returns all the bytes that the next read() returns. Unless there are more than `seen`, it first
+  // reads more, and blocks.
+  Result<std::string_view> peek(std::size_t seen);
   // Turns decompression off. Call it before read().
   void keep_compression() { is_detected_ = true; }
   // Call it before read().
@@ -69,7 +70,7 @@ class InputFile {
   bool is_fed() const { return feed_ != nullptr; }
   // Whether the last read() met the end; false when stop() came before it, so that what was read
   // last may be cut anywhere.
-  bool at_end() const { return at_end_; }
+  bool at_end() const { return at_end_ && peeked_.empty(); }
   void stop() const;
   // Waits up to `timeout_ms`. Returns whether stop() has been called.
   bool wait_for_stop(int timeout_ms) const;
