@@ -5,7 +5,6 @@ import io
 import json
 import os
 import pathlib
-import shlex
 import subprocess
 from typing import Any
 
@@ -168,17 +167,9 @@ class Documents(ReaderCase):
             self.values("hourly", damaged, *SKIP, name="in", code=1)
             self.assert_said(part)
 
-    def test_the_command_for_parquet(self) -> None:
-        cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache"), "weir/clients")
-        python = pathlib.Path(os.environ.get("WEIR_KAFKA_CLIENTS", cache), "duckdb/bin/python")
-        if not python.exists():
-            self.skipTest("run scripts/compat_clients duckdb")
-        duckdb = [python, "-c", "import duckdb, sys; duckdb.sql(sys.argv[1])"]
-        path = f"{self.folder}/in.parquet"
-        subprocess.run([*duckdb, f"COPY (FROM '{self.file('in.json', json.dumps(SALES))}') TO '{path}'"], check=True)
-        self.run_program("hourly", "--read", path, code=1)
-        [query] = shlex.split(self.stderr.partition("duckdb -c ")[2].replace("FILE", path))
-        self.assertEqual(self.rows("hourly", "--read", "-", stdin=subprocess.check_output([*duckdb, query])), TOTAL)
+    def test_parquet_is_not_read_as_text(self) -> None:
+        self.run_program("hourly", "--read", "-", "--input-format", "csv", stdin=b"PAR1\x15\x04", code=1)
+        self.assert_said("a Parquet file", "without --input-format")
 
 
 class Values(ReaderCase):

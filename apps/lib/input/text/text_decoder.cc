@@ -59,8 +59,7 @@ std::string signature_problem(std::string_view head) {
       "an office document or a ZIP archive; export it as CSV or text, or read it through a pipe "
       "from unzip -p";
   constexpr std::string_view kParquet =
-      "a Parquet file; give - as the file, and read it through a pipe from: "
-      R"sh(duckdb -c "COPY (FROM read_parquet('FILE')) TO '/dev/stdout' (FORMAT json)")sh";
+      "a Parquet file; pass it to --read, --load or weir produce without --input-format";
   constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kSignatures{
       {{"PK\x03\x04", kDocument},
        {"\xD0\xCF\x11\xE0", kDocument},
