@@ -11,6 +11,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::parquet {
@@ -95,22 +96,27 @@ class RowSender {
   // Returns their bytes.
   std::int64_t send_rows(std::int64_t count) {
     std::size_t bytes = 0;
-    std::vector<Cell> cells(columns_.size());
     for (const std::int64_t end = row_ + count; row_ < end; ++row_) {
       std::size_t size = 0;
-      for (column_ = 0; column_ < cells.size(); ++column_) {
-        size += cell_bytes(cells[column_] = columns_[column_].next());
-        if (size > kRowBytesMax) {
-          throw std::runtime_error("Weir cannot read a row of more than 16 MiB");
+      for (column_ = 0; column_ < columns_.size(); ++column_) {
+        const Cell cell = columns_[column_].next();
+        const std::size_t start = std::exchange(size, size + cell_bytes(cell));
+        if (size > cells_.size()) [[unlikely]] {
+          make_room(size);
         }
+        put_cell(cell, cells_.data() + start);
       }
-      char* out = channel_.send_row(size);
-      for (const Cell& cell : cells) {
-        out = put_cell(cell, out);
-      }
+      channel_.send_row({cells_.data(), size});
       bytes += size;
     }
     return static_cast<std::int64_t>(bytes);
+  }
+
+  void make_room(std::size_t size) {
+    if (size > kRowBytesMax) {
+      throw std::runtime_error("Weir cannot read a row of more than 16 MiB");
+    }
+    cells_.resize(std::min(2 * size, kRowBytesMax));
   }
 
   Channel& channel_;
@@ -118,6 +124,7 @@ class RowSender {
   std::optional<FileColumns> file_;
   std::vector<std::string> names_;
   std::vector<ColumnCells> columns_;
+  std::string cells_;  // of the current row
   std::size_t column_ = 0;
   std::int64_t row_ = 0;
   std::int64_t batch_rows_ = 16;

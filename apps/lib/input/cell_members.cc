@@ -49,28 +49,36 @@ bool rescale(const Cell& cell, int scale, std::int64_t& number) {
   return cell.number % factor == 0;
 }
 
-// A count is taken only between 1981 and 2199, where no other unit is likely to be meant.
+// The places of a second that the time has; -1 for other units. It avoids divisions for each row.
+int places_of(const JsonShape& time) {
+  const auto* const power = std::ranges::find(kPowersOfTen, time.tick_denominator);
+  const auto places = static_cast<int>(power - kPowersOfTen.begin());
+  return time.tick_numerator == 1 && places <= 9 ? places : -1;
+}
+
+// A time is taken only between 1981 and 2199, where a count is unlikely to be in another unit.
 bool store_time(const Cell& cell, const JsonShape& shape, void* value) {
-  const std::int64_t per_second = shape.tick_denominator;
+  const int places = places_of(shape);
   std::int64_t ticks = 0;
-  if (shape.tick_numerator != 1 || per_second > kPowersOfTen[9]) {
+  if (places < 0) {
     return false;
   }
-  if (cell.kind == Cell::Kind::kInstant) {
-    const std::int64_t given = kPowersOfTen[cell.scale];
-    if (per_second % given == 0 ? __builtin_mul_overflow(cell.number, per_second / given, &ticks)
-                                : given % per_second != 0) {
+  if (cell.kind != Cell::Kind::kInstant) {
+    const bool takes_count =
+        shape.kind == JsonShape::Kind::kEpoch ||
+        (cell.kind == Cell::Kind::kNumber && cell.scale == 0 && !is_json_time_text(shape));
+    if (!takes_count || !rescale(cell, shape.scale, ticks)) {
       return false;
     }
-    ticks = per_second >= given ? ticks : cell.number / (given / per_second);
-  } else if (shape.kind == JsonShape::Kind::kTime &&
-             (cell.kind != Cell::Kind::kNumber || cell.scale > 0 || is_json_time_text(shape))) {
-    return false;
-  } else if (!rescale(cell, shape.scale, ticks)) {
+  } else if (const std::int64_t factor =
+                 kPowersOfTen[static_cast<std::size_t>(std::abs(places - cell.scale))];
+             places < cell.scale) {
+    ticks = cell.number / factor;
+  } else if (__builtin_mul_overflow(cell.number, factor, &ticks)) {
     return false;
   }
-  return ticks >= 347'155'200 * per_second && ticks < 7'226'582'400 * per_second &&
-         store_integer(ticks, shape, value);
+  return ticks >= 347'155'200 * shape.tick_denominator &&
+         ticks < 7'226'582'400 * shape.tick_denominator && store_integer(ticks, shape, value);
 }
 
 bool store_float(const Cell& cell, const JsonShape& shape, void* value) {
@@ -102,7 +110,8 @@ bool store_cell(const Cell& cell, const JsonShape& shape, void* value) {
       *static_cast<bool*>(value) = cell.number != 0;
       return cell.kind == Cell::Kind::kBoolean;
     case kString:
-      static_cast<std::string*>(value)->assign(cell.text);
+      static_cast<std::string*>(value)->clear();
+      static_cast<std::string*>(value)->append(cell.text);
       return cell.kind == Cell::Kind::kText;
     case kInteger:
       return cell.kind == Cell::Kind::kNumber && cell.scale == 0 &&
@@ -130,15 +139,15 @@ void CellMembers::accept_local_times(std::string_view row) {
 }
 
 // Without targets, it stores nothing.
-void CellMembers::bind(const JsonShape& shape) {
+void CellMembers::bind(const JsonShape& shape, void* object) {
   is_bound_ = true;
   targets_.resize(names_.size());
   for (const internal::JsonMember& member : shape.members) {
     const auto cell =
         static_cast<std::size_t>(std::ranges::find(names_, member.name) - names_.begin());
     Target& target = cell < names_.size() ? targets_[cell] : targets_.emplace_back();
-    target.shape = &member.shape();
-    target.locate = member.locate;
+    target.shape = member.has_fixed_offset ? &member.shape() : nullptr;
+    target.offset = static_cast<char*>(member.locate(object)) - static_cast<char*>(object);
   }
   if (shape.kind != JsonShape::Kind::kObject ||
       std::ranges::count(targets_, nullptr, &Target::shape) > 0) {
@@ -148,14 +157,14 @@ void CellMembers::bind(const JsonShape& shape) {
 
 bool CellMembers::store(std::string_view row, const JsonShape& shape, void* object) {
   if (!is_bound_) {
-    bind(shape);
+    bind(shape, object);
   }
   for (std::size_t i = 0; i < targets_.size(); ++i) {
     Cell cell = parquet::take_cell(row);
     if (cell.kind == Cell::Kind::kLocalTime && is_utc_[i] != 0) {
       cell.kind = Cell::Kind::kInstant;
     }
-    if (!store_cell(cell, *targets_[i].shape, targets_[i].locate(object))) {
+    if (!store_cell(cell, *targets_[i].shape, static_cast<char*>(object) + targets_[i].offset)) {
       return false;
     }
   }

@@ -32,10 +32,10 @@ class CellMembers {
  private:
   struct Target {
     const internal::JsonShape* shape = nullptr;
-    void* (*locate)(void* object) = nullptr;
+    std::ptrdiff_t offset = 0;
   };
 
-  void bind(const internal::JsonShape& shape);
+  void bind(const internal::JsonShape& shape, void* object);
 
   const std::vector<std::string>& names_;
   std::vector<Target> targets_;  // for each cell, and then the members without one

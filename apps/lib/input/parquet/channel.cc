@@ -29,14 +29,14 @@ char* Channel::reserve(std::size_t size) {
   return output_.data() + std::exchange(output_size_, output_size_ + size);
 }
 
-char* Channel::add_frame(Frame frame, std::size_t size) {
-  return put_head(frame, size, reserve(kHeadBytes + size));
+void Channel::add_frame(Frame frame, std::string_view content) {
+  content.copy(put_head(frame, content.size(), reserve(kHeadBytes + content.size())),
+               content.size());
 }
 
 void Channel::send_end(const Status& outcome) {
-  const std::string message = outcome.ok() ? "" : outcome.error().message();
-  message.copy(add_frame(outcome.ok() ? Frame::kEnd : Frame::kError, message.size()),
-               message.size());
+  add_frame(outcome.ok() ? Frame::kEnd : Frame::kError,
+            outcome.ok() ? "" : outcome.error().message());
   flush();
 }
 

@@ -32,10 +32,8 @@ class Channel {
   // A row as it is sent, for send_framed().
   static void append_row(std::string_view cells, std::string& framed);
 
-  // Returns the room for a row, which the caller fills before the next call. These functions buffer,
-  // and ignore that the other side has ended: receive() tells why.
-  char* send_row(std::size_t size) { return add_frame(Frame::kRow, size); }
-  void send_row(std::string_view cells) { cells.copy(send_row(cells.size()), cells.size()); }
+  // These functions buffer, and ignore that the other side has ended: receive() tells why.
+  void send_row(std::string_view cells) { add_frame(Frame::kRow, cells); }
   void send_framed(std::string_view bytes) { bytes.copy(reserve(bytes.size()), bytes.size()); }
   void send_end(const Status& outcome);
   void flush();
@@ -51,7 +49,7 @@ class Channel {
   static constexpr std::size_t kBufferBytes = 256U << 10U;
 
   static char* put_head(Frame frame, std::size_t size, char* out);
-  char* add_frame(Frame frame, std::size_t size);
+  void add_frame(Frame frame, std::string_view content);
   char* reserve(std::size_t size);
   // False if the other side has closed the socket before that many bytes are unread.
   bool await(std::size_t size);
