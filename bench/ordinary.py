@@ -1,7 +1,8 @@
 """Compares ordinary programs with DuckDB, on files and as services that work through a backlog on 16 partitions.
 
 The group `plain` has these programs and the latency after group_by. The group `special` has programs that each depend
-on one optimization, and the costs of CSV, of unsorted input, of a memory budget and of many partitions.
+on one optimization, and the costs of CSV, of unsorted input, of a memory budget and of many partitions. The group
+`parquet` needs weir-parquet, whose CPU time it includes.
 
 All programs have their default settings and read from the page cache. Weir's times are those of the whole process;
 DuckDB's exclude its start and Python's. Every result of a program is compared with DuckDB's, and every topic that a
@@ -19,7 +20,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from ordinary_jobs import DURABLE_WORDS, EXAMPLES, IN_MEAN, PLAIN, PLAIN_READS, SPECIAL_READS, STATE_READS
+from ordinary_jobs import DURABLE_WORDS, EXAMPLES, IN_MEAN, PARQUET_BARS, PLAIN, PLAIN_READS, SPECIAL_READS, STATE_READS
 from ordinary_runs import HERE, WINDOW, Latency, Runs, Usage, budget
 
 BUDGET_MIB = 256
@@ -63,8 +64,13 @@ SPECIAL_JOBS = {
     **{f"{name}.shuffled": Job(name, "sorted input") for name in EXAMPLES},
     **{f"{name}.budget": Job(f"{name}.tenth", "a tenth of the input", ("cpu", "peak_rss")) for name in READS},
 }
-JOBS = PLAIN_JOBS | SPECIAL_JOBS
-GROUPS = {"plain": PLAIN_JOBS, "special": SPECIAL_JOBS}
+PARQUET_JOBS = {
+    "parquet-bars": Job("bars", "the same rows as JSON Lines"),
+    "parquet-bars.query": Job("parquet-bars.duckdb", "DuckDB"),
+    "parquet-bars.budget": Job("parquet-bars.tenth", "a tenth of the input", ("cpu", "peak_rss")),
+}
+JOBS = PLAIN_JOBS | SPECIAL_JOBS | PARQUET_JOBS
+GROUPS = {"plain": PLAIN_JOBS, "special": SPECIAL_JOBS, "parquet": PARQUET_JOBS}
 # With --baseline-dir, the programs there run these jobs too.
 OF_BASELINE = (*READS, *(f"{name}.service" for name in PLAIN), "latency", "topic", "columns-64")
 
@@ -90,6 +96,11 @@ def all_runs(runs: Runs, options: argparse.Namespace) -> dict[str, Callable[[], 
         "latency": runs.latency,
         "latency.earlier": earlier.latency,
         "latency.configured": bind(runs.latency, *options.latency_config),
+        "parquet-bars.duckdb": bind(runs.duckdb, PARQUET_BARS),
+        "parquet-bars": bind(runs.read, PARQUET_BARS),
+        "parquet-bars.query": bind(runs.read, PARQUET_BARS),
+        "parquet-bars.tenth": bind(runs.read, PARQUET_BARS, *budget(BUDGET_MIB)),
+        "parquet-bars.budget": bind(runs.read, PARQUET_BARS, *budget(BUDGET_MIB), share=10),
         "threads": bind(runs.read, WINDOW, "--threads", "8"),
         "durable-words.duckdb": bind(runs.duckdb, DURABLE_WORDS),
         "durable-words": runs.durable_words,
@@ -120,7 +131,8 @@ def report(output: str, metric: str, value: float, baseline: float | None = None
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/bench ordinary", description=__doc__)
     parser.add_argument("jobs", nargs="*", metavar="JOB",
-                        help=f"plain (the default), special, a pattern such as '*.file', or one of {', '.join(JOBS)}")
+                        help="plain (the default), special, parquet, a pattern such as '*.file', or one of "
+                             + ", ".join(JOBS))
     parser.add_argument("--records", type=int, default=1_000_000,
                         help="number of rows; the text has five words for each (default: %(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="alternating runs, of which the median is reported")

@@ -1,6 +1,7 @@
 """The input of `scripts/bench ordinary`. The same size always gives the same bytes."""
 import datetime
 import hashlib
+import importlib
 import itertools
 import random
 import string
@@ -109,8 +110,22 @@ FILES: dict[str, Callable[[int], Iterable[str]]] = {
     "customers.jsonl": customers}
 
 
+def write_parquet_trades(path: Path, rows: int) -> None:
+    """DuckDB converts the JSON Lines, with its default options."""
+    lines, unfinished = path.with_suffix(".jsonl"), path.with_suffix(".part")
+    if not lines.exists():
+        generate(lines, rows)
+    importlib.import_module("duckdb").execute(
+        """COPY (SELECT * REPLACE (price::DECIMAL(9,2) AS price, make_timestamptz(1000 * "at") AS "at")
+                 FROM read_json($lines)) TO $path (FORMAT parquet)""", {"lines": str(lines), "path": str(unfinished)})
+    unfinished.rename(path)
+
+
 def generate(path: Path, rows: int) -> None:
-    """Writes one of FILES, or with the prefix "shuffled-" the same lines in random order."""
+    """Writes trades.parquet, one of FILES, or with the prefix "shuffled-" the same lines in random order."""
+    if path.name == "trades.parquet":
+        write_parquet_trades(path, rows)
+        return
     lines = list(FILES[path.name.removeprefix("shuffled-")](rows))
     if path.name.startswith("shuffled-"):
         random.Random(2).shuffle(lines)

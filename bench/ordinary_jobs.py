@@ -91,4 +91,6 @@ STATE_READS = {"rolling-10": of_last_trades("rolling-10", "sum(size)", 10),
                "rolling-1000": of_last_trades("rolling-1000", "sum(size)", 1000),
                "book-0": of_last_trades("book-0", "max(0)", 1),
                "book-650": of_last_trades("book-650", "max(level)", 650)}
+PARQUET_BARS = Program("price_bars", ("trades.parquet",),
+                       BARS.replace("'{}'", """(SELECT * REPLACE (epoch_ms("at") AS "at") FROM '{}')"""))
 DURABLE_WORDS = Program("word_count", ("words.txt",), RANKED_WORDS)

@@ -43,6 +43,7 @@ JOBS = {
     "second-thread": "",
     "ordinary": "--baseline-dir ../weir-0.6/build/bin --latency-config weir.commit.early=immediately",
     "ordinary.special": "special --baseline-dir ../weir-0.6/build/bin",
+    "ordinary.parquet": "parquet --rounds 5",
     "large-state": "--flink-share 0.125",
     "kafka-streams": "",
     "kafka-latency": "",
@@ -317,6 +318,17 @@ def special() -> dict[str, str]:
                                      [*reads, ["target", "11", ""]], name)}
 
 
+def parquet() -> str:
+    figure = functools.partial(Figure, "ordinary.parquet")
+    rows = {"CPU time, against the same rows as JSON Lines": ("parquet-bars", "cpu"),
+            "CPU time, against DuckDB on the same file": ("parquet-bars.query", "cpu"),
+            "CPU time of ten times the rows": ("parquet-bars.budget", "cpu"),
+            "peak memory of ten times the rows": ("parquet-bars.budget", "peak_rss")}
+    return table(["", "`price_bars`", "baseline", "ratio"],
+                 [[label, *Pair(figure(f"{job}.{metric}"), figure(f"{job}.baseline.{metric}")).cells()]
+                  for label, (job, metric) in rows.items()], "ordinary.parquet")
+
+
 def replay() -> str:
     figure = functools.partial(Figure, "ordinary.special")
     rows = {"CPU time, against a durable run": ("replay", "cpu", "0.6"),
@@ -333,6 +345,7 @@ def comparisons() -> dict[str, str]:
     return ordinary() | special() | {
         "flink": cpu_and_memory("nexmark", "query", {
             label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
+        "parquet": parquet(),
         "replay": replay(),
         "kafka-traffic": kafka_traffic(),
         "large-state": large_state(),

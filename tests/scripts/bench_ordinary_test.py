@@ -47,6 +47,10 @@ class BenchOrdinary(unittest.TestCase):
     def test_the_special_jobs_report_the_recorded_metrics(self):
         self.run_like_recording("ordinary.special", "special", "--store-partitions", "2")
 
+    @unittest.skipUnless((BIN / "weir-parquet").exists(), "Arrow is missing; run scripts/setup --parquet")
+    def test_the_parquet_jobs_report_the_recorded_metrics(self):
+        self.run_like_recording("ordinary.parquet", "parquet")
+
     def test_a_result_that_a_service_lacks_fails_the_run(self):
         programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (programs / "weir_ordinary").symlink_to(BIN / "weir_ordinary")
