@@ -43,6 +43,7 @@ def require():
 
 def command(main, *arguments, heap="256m"):
     return [JAVA, f"-Xmx{heap}", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+            "-Dsun.misc.unsafe.memory.access=allow",  # Java 25 warns of Kafka's calls among the tools' complaints
             f"-Dlog4j2.configurationFile={HERE}/log4j2.properties", "-cp", os.path.join(JARS, "*"), main, *arguments]
 
 
