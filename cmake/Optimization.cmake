@@ -1,8 +1,8 @@
 # How much the sources of each folder are optimized when files are compiled in groups (docs/adr/0008).
 #
 #   hot    -O2    Any folder that is not listed here, so that a new or moved file cannot be slow by mistake.
-#   warm   -O1    With g++, this takes about 0.7 of the time of -O2,
-#   cold   -Og    and this 0.6.
+#   warm   -O1    With g++, this takes about 0.7 of the time of -O2.
+#   cold   -Os    So does this, and the code has half the size. clang uses -Og, which keeps the precompiled header.
 #
 # A folder includes its subfolders. The build type Local has its own rule in LocalOptimization.cmake.
 
@@ -89,14 +89,16 @@ if(weir_is_local)
   set(weir_hot_options -O2)
 elseif(weir_chooses_levels AND WEIR_GROUP_FILES)
   set(weir_has_temperatures TRUE)
-  # These levels can share the precompiled header with -O2; -O0 cannot. Below -O2, g++'s warning is often wrong.
+  # -O1 and -Og can share the precompiled header with -O2. Below -O2, g++'s warning is often wrong.
   set(weir_warm_options -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-  set(weir_cold_options -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  set(weir_cold_options -Og)
   # On x86, -O2 implies these options, and g++ 14 refuses the precompiled header if they differ.
   include(CheckCXXCompilerFlag)
   check_cxx_compiler_flag(-munroll-only-small-loops WEIR_HAS_SMALL_LOOP_UNROLLING)
   if(WEIR_HAS_SMALL_LOOP_UNROLLING)
     list(APPEND weir_warm_options -munroll-only-small-loops -mvzeroupper)
-    list(APPEND weir_cold_options -munroll-only-small-loops -mvzeroupper)
+  endif()
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    set(weir_cold_options -Os -Wno-maybe-uninitialized)
   endif()
 endif()

@@ -14,6 +14,7 @@ import manual
 from manual import ROOT
 
 BUILD = Path(os.environ["WEIR_BUILD_DIR"])
+COLD_LEVEL = "-Og" if "clang" in os.environ["CXX"] else "-Os"
 PREFIX = Path(os.environ["WEIR_PREFIX"])
 COMPONENTS = ["runtime", "log", "kafka", "server", "state", "operators", "testing"]
 OPTIONAL_COMPONENTS = ["schemas", "registry_client", "registry", "export", "export_postgres", "import",
@@ -140,6 +141,13 @@ class Installation(Project):
     @unittest.skipIf(os.environ.get("WEIR_BUILD_TYPE") == "Debug", "unoptimized code is larger")
     def test_it_is_smaller_than_250_mb(self):
         self.assertLess(sum(path.stat().st_size for path in PREFIX.rglob("*") if path.is_file()), 250_000_000)
+
+    def test_the_parquet_component_has_its_libraries(self):
+        if not (BUILD / "bin/weir-parquet").exists():
+            self.skipTest("Arrow is missing; run scripts/setup --parquet")
+        self.call("cmake", "--install", BUILD, "--component", "parquet", "--prefix", self.folder / "prefix")
+        started = self.attempt(self.folder / "prefix/bin/weir-parquet")
+        self.assertEqual(started.returncode, 2, started.stdout)
 
     def test_it_has_every_program_and_no_debug_sections(self):
         programs = sorted((PREFIX / "bin").iterdir())
@@ -324,7 +332,7 @@ class Subproject(Project):
 class AddSubdirectory(Subproject):
     def test_the_level_that_a_parent_names_applies_to_every_file(self):
         for lines, levels in [
-            ([], {"-O2", "-O1", "-Og"}),
+            ([], {"-O2", "-O1", COLD_LEVEL}),
             (["set(CMAKE_BUILD_TYPE Debug)"], {"-O0"}),
             (["set(CMAKE_CXX_FLAGS -Os)"], {"-Os"}),
             (["set(CMAKE_BUILD_TYPE Release)", "add_compile_options($<$<CONFIG:Release>:-O3>)"], {"-O3"}),
@@ -367,7 +375,7 @@ class FetchContent(Subproject):
             re.sub(r"find_package.*\n", recipe("FetchContent", "cmake"), recipe("find_package", "cmake")))
         configure, build = recipe("find_package", "sh").splitlines()
         self.shell(configure)
-        self.assertEqual((self.levels("my_app"), self.levels("weir_log")), ({"-O3"}, {"-O2", "-O1", "-Og"}))
+        self.assertEqual((self.levels("my_app"), self.levels("weir_log")), ({"-O3"}, {"-O2", "-O1", COLD_LEVEL}))
 
         link = self.planned_commands()[-1]
         linked = set(re.findall(r"libweir_(\w+)\.a", link))

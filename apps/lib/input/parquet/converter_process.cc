@@ -61,11 +61,10 @@ Result<std::string> find_converter() {
       return path;
     }
   }
-  return Error(
-      Errc::kInvalidConfig,
-      "Parquet needs the program weir-parquet, which is neither beside this program nor on "
-      "PATH; in Weir's sources, run scripts/setup --parquet, and then build and install "
-      "Weir again");
+  return Error(Errc::kInvalidConfig,
+               "Parquet needs the program weir-parquet, which is neither beside this program nor "
+               "on PATH; in Weir's sources, run scripts/setup --parquet, configure and build "
+               "again, and run cmake --install build --component parquet");
 }
 
 Result<TemporaryFile> open_temporary_file() {
