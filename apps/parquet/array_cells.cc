@@ -150,7 +150,7 @@ CellSource binary_cells(const arrow::Array& array, const LeafTraits& leaf, Cell:
 
 // Writes the elements of a list or a map. Beyond the limit of a row, the rest does not matter.
 template <class Array, class Write>
-CellSource element_cells(const Array& lists, std::string_view brackets, Write write) {
+CellSource element_cells(const Array& lists, std::string_view brackets, const Write& write) {
   return written_cells(lists, kJson, [&lists, brackets, write](std::int64_t i, std::string& json) {
     json += brackets.front();
     for (std::int64_t k = 0; k < lists.value_length(i) && json.size() <= kRowBytesMax; ++k) {

@@ -12,8 +12,8 @@ namespace library = ::parquet;
 class RowGroupContents final : public library::RowGroupReader::Contents {
  public:
   RowGroupContents(std::shared_ptr<library::RowGroupReader> group,
-                   const library::ReaderProperties& properties)
-      : group_(std::move(group)), properties_(properties) {}
+                   library::ReaderProperties properties)
+      : group_(std::move(group)), properties_(std::move(properties)) {}
 
   std::unique_ptr<library::PageReader> GetColumnPageReader(int leaf) override {
     std::unique_ptr<library::PageReader> pages = group_->GetColumnPageReader(leaf);
@@ -31,8 +31,8 @@ class RowGroupContents final : public library::RowGroupReader::Contents {
 
 class FileContents final : public library::ParquetFileReader::Contents {
  public:
-  FileContents(std::unique_ptr<Contents> file, const library::ReaderProperties& properties)
-      : file_(std::move(file)), properties_(properties) {}
+  FileContents(std::unique_ptr<Contents> file, library::ReaderProperties properties)
+      : file_(std::move(file)), properties_(std::move(properties)) {}
 
   std::shared_ptr<library::RowGroupReader> GetRowGroup(int index) override {
     return std::make_shared<library::RowGroupReader>(

@@ -96,6 +96,20 @@ bool hint_for_field(RecordPart part, ByteView bytes, HeadersView headers,
 
 // `out` is an Output or a Line.
 template <class Out>
+void print_position(Out& out, const RecordFormat& text, const TopicPartition& partition,
+                    const RecordView& record) {
+  if (text.print_timestamp) {
+    out.write(fmt::format("{}{}{}", text.has_labels ? "CreateTime:" : "",
+                          timestamp_text(text, record.timestamp), text.separator));
+  }
+  if (text.print_offset) {
+    out.write(fmt::format("{}{}{}{}{}{}", text.has_labels ? "Partition:" : "",
+                          partition.partition.value(), text.separator,
+                          text.has_labels ? "Offset:" : "", record.offset.value(), text.separator));
+  }
+}
+
+template <class Out>
 void print_text_record(Out& out, const RecordFormat& text, const TopicPartition& partition,
                        const RecordView& record, const DecodedFields& decoded) {
   const auto write = [&](std::string_view field) {
@@ -115,15 +129,7 @@ void print_text_record(Out& out, const RecordFormat& text, const TopicPartition&
       write(field_text(bytes, field_format));
     }
   };
-  if (text.print_timestamp) {
-    out.write(fmt::format("{}{}{}", text.has_labels ? "CreateTime:" : "",
-                          timestamp_text(text, record.timestamp), text.separator));
-  }
-  if (text.print_offset) {
-    out.write(fmt::format("{}{}{}{}{}{}", text.has_labels ? "Partition:" : "",
-                          partition.partition.value(), text.separator,
-                          text.has_labels ? "Offset:" : "", record.offset.value(), text.separator));
-  }
+  print_position(out, text, partition, record);
   if (text.print_headers) {
     write(headers_text(record.headers));
     out.write(text.separator);

@@ -46,7 +46,7 @@ class OpenCharts {
   static constexpr Duration kIdleTimeMax = std::chrono::minutes(1);
   struct Use {
     std::string id;
-    MonotonicTime time;
+    MonotonicTime time = {};
     std::shared_ptr<Entry> entry;
   };
 

@@ -20,7 +20,7 @@ constexpr std::array<GraceUnit, 5> kGraceUnits{
 
 // To the largest unit of which it has at least ten, so by less than a tenth.
 std::int64_t rounded_grace(std::int64_t ms) {
-  const auto unit = std::ranges::find_if(
+  const auto* const unit = std::ranges::find_if(
       kGraceUnits, [ms](const GraceUnit& one) { return ms / 10 >= one.ms || one.ms == 1; });
   std::int64_t step = unit->ms;
   while (ms / step >= 1000 && step >= kGraceUnits.front().ms) {
@@ -30,7 +30,7 @@ std::int64_t rounded_grace(std::int64_t ms) {
 }
 
 std::string grace_text(std::int64_t ms) {
-  const auto unit =
+  const auto* const unit =
       std::ranges::find_if(kGraceUnits, [ms](const GraceUnit& one) { return ms % one.ms == 0; });
   return fmt::format("{} {}", ms / unit->ms, unit->name);
 }

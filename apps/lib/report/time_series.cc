@@ -61,6 +61,7 @@ void TimeSeries::update(Timestamp start, Timestamp session_end, std::optional<do
 
 std::vector<SeriesPoint> TimeSeries::points() const {
   std::vector<SeriesPoint> all;
+  all.reserve(exact_.size());
   for (const auto& [place, value] : exact_) {
     all.push_back({place.first, value});
   }

@@ -157,6 +157,19 @@ struct Compared {
   std::size_t by_time = 0;
 };
 
+Trace expected_trace(const Node& node, const Events& events, const std::string& key,
+                     bool knows_causes, Compared& compared) {
+  Trace expected(node);
+  for (const Event& event : events) {
+    const bool is_record = event.moment.micros != Moment::kRelease;
+    if (event.key == key) {
+      expected.add(event.value, knows_causes ? cause_text(is_record, event.moment) : "");
+      compared.by_time += knows_causes && !is_record ? 1 : 0;
+    }
+  }
+  return expected;
+}
+
 Result<std::string> check_why(const Graph& graph, const Run& run, Compared& compared) {
   const Outputs outputs = interpret(graph);
   std::map<std::size_t, Events> updates;
@@ -170,14 +183,7 @@ Result<std::string> check_why(const Graph& graph, const Run& run, Compared& comp
   for (const auto& [index, events] : updates) {
     const Node& node = graph.nodes[index];
     const bool knows_causes = !follows_buffer(graph, index);
-    Trace expected(node);
-    for (const Event& event : events) {
-      const bool is_record = event.moment.micros != Moment::kRelease;
-      if (event.key == key) {
-        expected.add(event.value, knows_causes ? cause_text(is_record, event.moment) : "");
-        compared.by_time += knows_causes && !is_record ? 1 : 0;
-      }
-    }
+    Trace expected = expected_trace(node, events, key, knows_causes, compared);
     Trace actual(node);
     for (const Change& change :
          events.empty() ? std::vector<Change>() : changes[fmt::format("n{}", index)]) {

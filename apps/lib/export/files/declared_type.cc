@@ -25,10 +25,20 @@ std::int64_t argument_of(const state::TypeLayout& type, std::size_t index) {
   return number;
 }
 
-const state::TypeLayout& unwrapped(const state::TypeLayout& type) {
-  return type.is("json", 1) || type.is("optional", 1) || type.is("serde", 1)
-             ? unwrapped(type.arguments[0])
-             : type;
+const state::TypeLayout* unwrapped(const state::TypeLayout* type) {
+  while (type->is("json", 1) || type->is("optional", 1) || type->is("serde", 1)) {
+    type = &type->arguments.front();
+  }
+  return type;
+}
+
+// An epoch holds nanoseconds, whatever it counts.
+int places_of_time(const state::TypeLayout& type) {
+  const std::int64_t per_second = argument_of(type, 1);
+  if (type.name == "epoch" || per_second > 1'000'000) {
+    return 9;
+  }
+  return per_second > 1000 ? 6 : 3;
 }
 
 // The count may have a fraction. Returns nullopt unless the time is whole nanoseconds.
@@ -101,15 +111,14 @@ DeclaredType DeclaredType::of(const SchemaField& field, std::optional<SchemaForm
   return {{kJson}};
 }
 
-DeclaredType DeclaredType::of(const state::TypeLayout& wrapped) {
+DeclaredType DeclaredType::of(const state::TypeLayout& layout) {
   using enum ColumnType::Kind;
   constexpr std::array<std::string_view, 4> kIntegers{"short", "integer", "long", "duration"};
-  const state::TypeLayout& type = unwrapped(wrapped);
+  const state::TypeLayout& type = *unwrapped(&layout);
   const std::string_view name = type.name;
   if (type.is("timestamp", 2) || type.is("epoch", 2)) {
-    const std::int64_t per_second = name == "epoch" ? 1'000'000'000 : argument_of(type, 1);
-    const int scale = per_second > 1'000'000 ? 9 : per_second > 1000 ? 6 : 3;
-    return {{kTimestamp, 0, scale}, false, argument_of(type, 0), argument_of(type, 1)};
+    return {
+        {kTimestamp, 0, places_of_time(type)}, false, argument_of(type, 0), argument_of(type, 1)};
   }
   if (type.is("decimal", 1) || name == "uint64") {
     return {{kDecimal, 20, name == "uint64" ? 0 : static_cast<int>(argument_of(type, 0))}};
@@ -127,8 +136,8 @@ DeclaredType DeclaredType::of(const state::TypeLayout& wrapped) {
   return {{name == "string" ? kString : kNull}};
 }
 
-DeclaredType DeclaredType::of_member(const state::TypeLayout& wrapped, std::string_view name) {
-  const state::TypeLayout& type = unwrapped(wrapped);
+DeclaredType DeclaredType::of_member(const state::TypeLayout& layout, std::string_view name) {
+  const state::TypeLayout& type = *unwrapped(&layout);
   if (type.name != "object") {
     return of(type);
   }

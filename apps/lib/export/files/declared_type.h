@@ -16,9 +16,9 @@ namespace weir::exporting {
 // What a schema or a C++ type says about the values of a Parquet column.
 struct DeclaredType {
   static DeclaredType of(const SchemaField& field, std::optional<SchemaFormat> format);
-  static DeclaredType of(const state::TypeLayout& type);
+  static DeclaredType of(const state::TypeLayout& layout);
   // Of the member with that name in a struct; for any other type, of the type itself.
-  static DeclaredType of_member(const state::TypeLayout& type, std::string_view name);
+  static DeclaredType of_member(const state::TypeLayout& layout, std::string_view name);
 
   // The types that its column can have, the best first.
   std::vector<parquet::ColumnType> candidates() const;

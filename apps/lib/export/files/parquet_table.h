@@ -33,7 +33,7 @@ class ParquetTable {
   // Forgets the cells of a row that was not ended.
   void begin_row();
   // Errors: kInvalidRecord if the column's type would change the value.
-  Status set(std::size_t column, const ExportValue& value, const DeclaredType& declared);
+  Status set(std::size_t index, const ExportValue& value, const DeclaredType& declared);
   // Appends the row. Errors: kInvalidRecord if it is too long.
   Status end_row(std::string& rows);
 

@@ -72,7 +72,7 @@ Result<TemporaryFile> open_temporary_file() {
   const std::filesystem::path folder = std::filesystem::temp_directory_path(ignored);
   std::string path = folder / "weir-parquet-XXXXXX";
   const int descriptor = folder.empty() ? -1 : ::mkostemp(path.data(), O_CLOEXEC);
-  TemporaryFile file(::fdopen(descriptor, "w+"), std::fclose);
+  TemporaryFile file(descriptor < 0 ? nullptr : ::fdopen(descriptor, "w+"), std::fclose);
   if (file == nullptr) {
     return system_failure("create a temporary file", folder.empty() ? ENOENT : errno,
                           "check TMPDIR");
