@@ -43,7 +43,8 @@ def require():
 
 def command(main, *arguments, heap="256m"):
     return [JAVA, f"-Xmx{heap}", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-            "-Dsun.misc.unsafe.memory.access=allow",  # Java 25 warns of Kafka's calls among the tools' complaints
+            # Otherwise Java 25 prints warnings about Kafka's libraries among the tools' complaints.
+            "-Dsun.misc.unsafe.memory.access=allow", "--enable-native-access=ALL-UNNAMED",
             f"-Dlog4j2.configurationFile={HERE}/log4j2.properties", "-cp", os.path.join(JARS, "*"), main, *arguments]
 
 
