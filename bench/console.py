@@ -143,7 +143,7 @@ def time_screens(console: Console, case: str, options: argparse.Namespace) -> No
             for path in paths:
                 console.get(path)
             times.append(1000 * (time.perf_counter() - start))
-        report(options.output, f"{case}.{screen}", statistics.median(times), "ms", ("budget", 1000))
+        report(options.output, f"{case}.{screen}", statistics.median(times), "ms")
 
 
 def measure_screens(options: argparse.Namespace, folder: Path) -> None:
@@ -172,7 +172,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--partitions", type=int, default=10_000, help="partitions in the log, for the screens")
     parser.add_argument("--loads", type=int, default=3, help="how often each screen is timed")
     parser.add_argument("--programs", default=str(ROOT / "build/bin"), help="the folder of the programs")
-    parser.add_argument("--baseline", help="the folder of the programs of an older build")
+    parser.add_argument("--baseline", help="the folder of the programs of another build")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
     if min(options.events, options.rounds, options.loads, options.partitions // 4) < 1:

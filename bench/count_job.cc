@@ -171,7 +171,6 @@ std::vector<Case> count_cases() {
     one.unit = "word";
     one.items = 10'000'000;
     one.counted = small ? 2'000'000 : 4'000'000;
-    one.budget_ns = small ? 50 : 180;
     one.contenders = {{"weir", [vocabulary](Run& run) { return count_words(run, vocabulary); }},
                       {"std_unordered_map",
                        [vocabulary](Run& run) { return count_in_std_map(run, vocabulary); }}};

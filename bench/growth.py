@@ -54,10 +54,11 @@ def on_cluster(options: argparse.Namespace, keys: int) -> Figures:
         return run_once(options, nodes.bootstrap, keys, 4, 0)
 
 
-def report(output: str, metric: str, value: float, unit: str, baseline: float, against: str) -> None:
+def report(output: str, metric: str, value: float, unit: str, baseline: float | None = None, against: str = "") -> None:
     row = {"job": "growth", "metric": metric, "value": round(value, 1), "unit": unit,
-           "ratio": round(value / baseline, 3), "against": against}
-    print(json.dumps(row) if output == "json" else "\t".join(map(str, row.values())), flush=True)
+           "ratio": round(value / baseline, 3) if baseline else None, "against": against}
+    text = "\t".join("" if field is None else str(field) for field in row.values())
+    print(json.dumps(row) if output == "json" else text, flush=True)
 
 
 def main() -> None:
@@ -77,8 +78,7 @@ def main() -> None:
         for size, keys in (("small", SMALL_KEYS), ("large", options.keys)):
             runs = [measure(options, keys) for _ in range(options.runs)]
             for who in ("producer", "key"):
-                report(options.output, f"{place}.{size}.{who}_pause", max(run[f"{who}_ms"] for run in runs), "ms", 2000,
-                       "goal")
+                report(options.output, f"{place}.{size}.{who}_pause", max(run[f"{who}_ms"] for run in runs), "ms")
     pairs = [[on_directory(options, SMALL_KEYS, partitions, options.backlog) for partitions in (4, 16)]
              for _ in range(options.runs)]
     for metric, parts in (("produce.cpu", ["produce_ns"]), ("process.cpu", ["process_ns"]),

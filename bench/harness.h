@@ -28,7 +28,7 @@ class Run {
   bool counting() const { return counting_; }
   void start();
   void stop();
-  // What a figure is divided by, and how that is called: a goal, or the same of something else.
+  // What a figure is divided by, and how that is called: the same figure of something else.
   struct Against {
     double value = 0;
     std::string name;
@@ -75,8 +75,6 @@ struct Case {
   std::uint64_t items = 0;    // of a run
   std::uint64_t counted = 0;  // of the larger of the two runs under callgrind
   int rounds = 5;
-  std::optional<double> budget_ns;
-  std::optional<double> rate_goal;    // items a second
   std::vector<Contender> contenders;  // Weir first, then what it is compared with
   bool show_rss = false;
   // Thousands of files a run. They are removed behind the last one: for minutes after it deleted

@@ -191,7 +191,6 @@ std::vector<Case> join_cases() {
     one.items = 5'000'000;
     one.counted = 1'000'000;
     one.rounds = 3;
-    one.budget_ns = 300;
     one.contenders = {{"weir", [rows](Run& run) { return enrich_orders(run, rows, true); }},
                       {"no_lookup", [rows](Run& run) { return enrich_orders(run, rows, false); }}};
   }

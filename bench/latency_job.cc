@@ -30,7 +30,6 @@ struct LatencyShape {
   bool has_kafka_clients = false;
   bool is_stateless = false;  // and has a long commit interval
   bool has_lanes = false;     // before the reduce
-  double goal_ms = 0;
 };
 
 // A value is the time at which it was sent.
@@ -99,7 +98,7 @@ Result<std::vector<Duration>> receive_times(RecordSource& source, std::uint64_t 
   return times;
 }
 
-Status time_results(Run& run, Backend& clients, double goal_ms) {
+Status time_results(Run& run, Backend& clients) {
   WEIR_TRY_ASSIGN(const auto sink, open_sink(clients));
   WEIR_TRY_ASSIGN(const auto source, clients.make_source({.read_committed = true}));
   WEIR_TRY(source->assign({{"out", PartitionId(0)}}));
@@ -113,7 +112,7 @@ Status time_results(Run& run, Backend& clients, double goal_ms) {
   run.stop();
   WEIR_TRY(times.status());
   const Latencies measured = latencies(*times, Duration(1));
-  run.note("p50", measured.p50_ms, "ms", Run::Against{goal_ms, fmt::format("goal {}", goal_ms)});
+  run.note("p50", measured.p50_ms, "ms");
   run.note("p99", measured.p99_ms, "ms");
   return expect_equal(times->size(), run.items(), "count of results");
 }
@@ -137,9 +136,9 @@ Status measure_latency(Run& run, const LatencyShape& shape) {
     WEIR_TRY_ASSIGN(const auto kafka,
                     log::KafkaBackend::open(server->addresses().front(),
                                             {.api_timeout = std::chrono::minutes(1)}));
-    WEIR_TRY(time_results(run, *kafka, shape.goal_ms));
+    WEIR_TRY(time_results(run, *kafka));
   } else {
-    WEIR_TRY(time_results(run, *embedded, shape.goal_ms));
+    WEIR_TRY(time_results(run, *embedded));
   }
   return app.stop(std::chrono::minutes(1));
 }
@@ -157,13 +156,12 @@ Case latency_case(const char* name, const LatencyShape& shape) {
 }  // namespace
 
 std::vector<Case> latency_cases() {
-  return {latency_case("embedded.0", {.goal_ms = 5}),
-          latency_case("embedded.1", {.repartitions = 1, .goal_ms = 5}),
-          latency_case("embedded.2", {.repartitions = 2, .goal_ms = 10}),
-          latency_case("embedded.lanes", {.has_lanes = true, .goal_ms = 5}),
-          latency_case("clients.0", {.has_kafka_clients = true, .goal_ms = 15}),
-          latency_case("clients.stateless",
-                       {.has_kafka_clients = true, .is_stateless = true, .goal_ms = 15})};
+  return {latency_case("embedded.0", {}),
+          latency_case("embedded.1", {.repartitions = 1}),
+          latency_case("embedded.2", {.repartitions = 2}),
+          latency_case("embedded.lanes", {.has_lanes = true}),
+          latency_case("clients.0", {.has_kafka_clients = true}),
+          latency_case("clients.stateless", {.has_kafka_clients = true, .is_stateless = true})};
 }
 
 }  // namespace weir::bench

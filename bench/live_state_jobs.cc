@@ -95,7 +95,7 @@ Status query_under_load(Run& run, bool scans) {
   std::ranges::sort(latencies);
   run.note("queries", static_cast<double>(latencies.size()), "queries");
   run.note("p50", latencies[latencies.size() / 2], "us");
-  run.note("p99", latencies[latencies.size() * 99 / 100], "us", Run::Against{1000, "goal 1000"});
+  run.note("p99", latencies[latencies.size() * 99 / 100], "us");
   run.note("max", latencies.back(), "us");
   return counter.expect_count(kUpdatesPerKey);
 }
@@ -124,7 +124,7 @@ Status restart_app(Run& run, std::uint64_t tail) {
   WEIR_TRY(second.feed(1, 1));
   WEIR_TRY(second.app().start());
   WEIR_TRY(run_until_drained(second.app()));
-  run.note("first_output", milliseconds_since(start), "ms", Run::Against{500, "goal 500"});
+  run.note("first_output", milliseconds_since(start), "ms");
   run.stop();
   run.note("restored", static_cast<double>(metric(second.app(), "weir_app_restored_records_total")),
            "records");

@@ -322,7 +322,6 @@ std::vector<Case> append_cases() {
     one.unit = "record";
     one.items = kRecords;
     one.counted = kCounted;
-    one.budget_ns = 100;
     one.contenders = {{"weir", [durability](Run& run) { return append(run, durability); }},
                       plain("plain_file", write_plain_file)};
   }
@@ -343,7 +342,6 @@ std::vector<Case> replay_cases() {
   one.unit = "record";
   one.items = kRecords;
   one.counted = kCounted;
-  one.budget_ns = 45;
   one.contenders = {{"weir", replay}, plain("plain_file", read_plain_file)};
   return {one};
 }
@@ -367,7 +365,6 @@ std::vector<Case> tail_cases() {
   one.unit = "record";
   one.items = kRecords;
   one.counted = kCounted;
-  one.budget_ns = 20;
   one.contenders = {{"weir", [](Run& run) { return read_tail(run, 4U << 20U); }},
                     {"from_files", [](Run& run) { return read_tail(run, 0); }}};
   return {one};

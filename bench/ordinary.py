@@ -145,7 +145,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keep the generated input here, and reuse it")
     parser.add_argument("--bin-dir", type=Path, default=HERE.parent / "build/bin", metavar="DIR")
     parser.add_argument("--baseline-dir", type=Path, metavar="DIR",
-                        help="also compare with these programs of an earlier release; see bench/README.md")
+                        help="also compare with these programs of another build; see bench/README.md")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
     if options.records < 10 or min(options.rounds, options.store_partitions, options.latency_seconds) < 1:
@@ -173,7 +173,7 @@ def report_all(options: argparse.Namespace, samples: Samples, duckdb: str) -> No
         if options.baseline_dir and (name in OF_BASELINE or name not in JOBS):
             earlier = figure(f"{name}.earlier")
             report(options.output, f"{name}.earlier.{metric}", earlier)
-            report(options.output, f"{name}.against_earlier.{metric}", value, earlier, "the earlier release")
+            report(options.output, f"{name}.against_earlier.{metric}", value, earlier, "the other build")
 
     def mean(run: str) -> float:
         return statistics.geometric_mean(median(run.replace("geometric_mean", name)) for name in IN_MEAN)

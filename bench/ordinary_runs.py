@@ -167,7 +167,7 @@ class Runs:
         return usage
 
     def _backlog(self, job: Program) -> Path:
-        """Returns a data directory with the job's input. The earlier release writes it, so that both can open it."""
+        """Returns a data directory with the job's input. The other build writes it, so that both can open it."""
         writer = self.of_baseline() if self._options.baseline_dir else self
         keys = [key or BACKLOG_KEYS.get(name) for name, key in itertools.zip_longest(job.files, job.keys)]
         is_protobuf = job == PLAIN["protobuf"]

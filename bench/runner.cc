@@ -166,12 +166,7 @@ class CaseReport {
     const std::string unit = "ns/" + case_.unit;
     const std::vector<double> costs = cpu(i);
     const double middle = median(costs);
-    if (i == 0 && case_.budget_ns) {
-      report_.line(job_, metric(i, "cpu"), middle, unit, middle / *case_.budget_ns,
-                   fmt::format("budget {}", *case_.budget_ns));
-    } else {
-      report_.line(job_, metric(i, "cpu"), middle, unit);
-    }
+    report_.line(job_, metric(i, "cpu"), middle, unit);
     for (std::size_t other = 1; i == 0 && other < samples_.size(); ++other) {
       const std::vector<double> theirs = cpu(other);
       std::vector<double> ratios;
@@ -189,12 +184,7 @@ class CaseReport {
       rates.push_back(sample.rate);
       peak = std::max(peak, sample.peak_rss_bytes);
     }
-    if (i == 0 && case_.rate_goal) {
-      report_.line(job_, metric(i, "rate"), median(rates), case_.unit + "s/s",
-                   median(rates) / *case_.rate_goal, fmt::format("goal {}", *case_.rate_goal));
-    } else {
-      report_.line(job_, metric(i, "rate"), median(rates), case_.unit + "s/s");
-    }
+    report_.line(job_, metric(i, "rate"), median(rates), case_.unit + "s/s");
     if (case_.show_rss && peak != 0) {
       report_.line(job_, metric(i, "peak_rss"), static_cast<double>(peak >> 20U), "MiB");
     }

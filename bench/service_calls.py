@@ -23,7 +23,6 @@ ROOT = Path(__file__).resolve().parents[1]
 SESSIONS = 1000
 RATE = 200
 PROBES = [f"user{number}" for number in range(16)]  # some in each partition
-WAIT_GOAL_MS = 3000
 TIMEOUT = 60
 
 
@@ -136,7 +135,7 @@ def require(condition: bool, failure: str) -> None:
         sys.exit(f"service-calls: {failure}")
 
 
-def report(output: str, metric: str, value: float, unit: str, baseline: float = 0, against: str = "goal") -> None:
+def report(output: str, metric: str, value: float, unit: str, baseline: float = 0, against: str = "") -> None:
     row = {"job": "service-calls", "metric": metric, "value": round(value, 2), "unit": unit,
            "ratio": round(value / baseline, 3) if baseline else None, "against": against if baseline else None}
     text = "\t".join("" if field is None else str(field) for field in row.values())
@@ -171,8 +170,8 @@ def limit(options: argparse.Namespace, folder: str) -> None:
         times, dead, disordered = service.accepted, log.count("chat.dlq"), service.disordered(sessions, options.turns)
         used = (len(times) - 1) / (times[-1] - times[0]) / RATE
         refused = service.refused / (service.refused + len(times))
-        report(options.output, f"{name}.used", 100 * used, "%", 95 if settings else 0)
-        report(options.output, f"{name}.refused", 100 * refused, "%", 1 if settings else 0)
+        report(options.output, f"{name}.used", 100 * used, "%")
+        report(options.output, f"{name}.refused", 100 * refused, "%")
         report(options.output, f"{name}.dead_letters", dead, "records")
         report(options.output, f"{name}.out_of_order", disordered, "sessions")
         require(dead == disordered == 0 and log.count("replies") == len(times), "records were lost or reordered")
@@ -191,7 +190,7 @@ def flood(options: argparse.Namespace, folder: str) -> None:
         probes.send_for(TIMEOUT, storing.done)
         storing.result()
         probes.send_for(20)
-        report(options.output, "flood.longest_wait", probes.longest_wait_ms(), "ms", WAIT_GOAL_MS)
+        report(options.output, "flood.longest_wait", probes.longest_wait_ms(), "ms")
         peak = int(Path(f"/proc/{program.pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
         report(options.output, "flood.peak_rss", peak, "MiB", options.budget_mebibytes, "budget")
         with service.lock:
@@ -211,8 +210,8 @@ def deployment(options: argparse.Namespace, folder: str) -> None:
             old.terminate()
             probes.send_for(options.call_seconds + TIMEOUT, lambda: old.poll() is not None)
             probes.send_for(5)
-            report(options.output, "deployment.longest_wait", probes.longest_wait_ms(), "ms", WAIT_GOAL_MS)
-            report(options.output, "deployment.long_calls", len(service.calls["long"]), "calls", 1)
+            report(options.output, "deployment.longest_wait", probes.longest_wait_ms(), "ms")
+            report(options.output, "deployment.long_calls", len(service.calls["long"]), "calls")
         require(old.poll() == 0, "the first instance did not stop cleanly")
         require(len(service.calls["long"]) == 1, "the long call did not run exactly once")
 
@@ -256,7 +255,7 @@ def main() -> None:
     parser.add_argument("--call-seconds", type=float, default=120, help="the length of the long call")
     parser.add_argument("--call-partition", type=int, choices=range(4), default=0, help="its partition")
     parser.add_argument("--runs", type=int, default=5, help="pairs of CPU measurements")
-    parser.add_argument("--baseline", type=Path, metavar="PROGRAM", help="service_calls_bench of another release")
+    parser.add_argument("--baseline", type=Path, metavar="PROGRAM", help="service_calls_bench of another build")
     parser.add_argument("--folder", type=Path, help="where the data goes (default: the temporary folder)")
     parser.add_argument("--bin-dir", type=Path, default=ROOT / "build" / "bin")
     parser.add_argument("-o", "--output", choices=["text", "json"], default="text")

@@ -186,15 +186,14 @@ Status run_replies(Run& run) {
   WEIR_TRY(std::move(processed));
   WEIR_TRY(std::move(timed));
   const Latencies measured = latencies(times, Duration(1));
-  run.note("p50", measured.p50_ms, "ms", Run::Against{5, "goal 5"});
+  run.note("p50", measured.p50_ms, "ms");
   run.note("p99", measured.p99_ms, "ms");
   return rig.close();
 }
 
 Status run_distinct_sessions(Run& run) {
   WEIR_TRY(run_pool(run, {.sessions = run.items()}));
-  run.note("memory", static_cast<double>(run.peak_rss_bytes()) / 1e6, "MB",
-           Run::Against{512, "goal 512"});
+  run.note("memory", static_cast<double>(run.peak_rss_bytes()) / 1e6, "MB");
   return {};
 }
 

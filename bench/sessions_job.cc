@@ -28,7 +28,6 @@ Case saturated(std::string name, std::uint64_t messages) {
   made.unit = "message";
   made.items = messages;
   made.counted = std::min<std::uint64_t>(messages, 100'000);
-  made.budget_ns = 200;
   return made;
 }
 
@@ -62,7 +61,7 @@ double note_beside_ideal(Run& run, const Traffic& traffic, const Latencies& is) 
   const double efficiency = is.per_second / ideal.per_second;
   run.note("throughput", is.per_second, "messages/s");
   run.note("ideal_throughput", ideal.per_second, "messages/s");
-  run.note("efficiency", efficiency, "share", Run::Against{0.97, "goal 0.97"});
+  run.note("efficiency", efficiency, "share");
   run.note("p50", is.p50_ms, "ms", Run::Against{ideal.p50_ms, "ideal lanes"});
   run.note("p99", is.p99_ms, "ms", Run::Against{ideal.p99_ms, "ideal lanes"});
   return efficiency;
@@ -248,12 +247,10 @@ Case memory_case() {
 }  // namespace
 
 std::vector<Case> sessions_cases() {
-  Case no_backoff = saturated_memory("b1d.memory", 10, 10);
-  no_backoff.rate_goal = 5'000'000;
   std::vector<Case> cases = {beside_ideal("b1a.simulated", run_simulated, kPaced),
                              beside_ideal("b1b.simulated", run_simulated, 0),
                              beside_ideal("b1a.real", run_paced, kPaced),
-                             std::move(no_backoff),
+                             saturated_memory("b1d.memory", 10, 10),
                              saturated_memory("b3.1.memory", 1'000, 0),
                              saturated_memory("b3.1.memory.1m", 1'000'000, 0),
                              memory_case()};

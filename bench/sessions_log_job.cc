@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -107,8 +108,6 @@ Case preloaded(const char* name, std::uint32_t sessions, std::uint32_t failing_p
 // Producer, engine and worker at once, as fast as they go.
 Case live(const char* name, std::uint32_t sessions) {
   Case made = saturated(name, 4'000'000);
-  made.budget_ns = 300;  // the append has its own 100
-  made.rate_goal = 2'000'000;
   made.contenders.push_back({"weir", [=](Run& run) -> Status {
                                const Traffic traffic = make_traffic(
                                    {.messages = run.items(), .sessions = sessions}, kTrafficSeed);
@@ -148,10 +147,10 @@ Result<Offered> run_offered(const std::string& folder, const Traffic& traffic,
   return Offered{latencies(worker.times(), worker.ended()), probe.p99_ms()};
 }
 
-void note_offered(Run& run, const Offered& offered, const Run::Against& goal) {
+void note_offered(Run& run, const Offered& offered, std::optional<Run::Against> ideal_p99) {
   run.note("throughput", offered.is.per_second, "messages/s", Run::Against{kOffered, "offered"});
   run.note("p50", offered.is.p50_ms, "ms");
-  run.note("p99", offered.is.p99_ms, "ms", goal);
+  run.note("p99", offered.is.p99_ms, "ms", std::move(ideal_p99));
   run.note("wake_p99", offered.probe_p99_ms, "ms");
 }
 
@@ -173,9 +172,9 @@ Case offered(const char* name, std::uint32_t sessions, std::uint32_t failing_per
          WEIR_TRY_ASSIGN(const Offered is, run_offered(run.folder(), traffic, rig_options()));
          run.stop();
          if (failing_per_cent == 0) {
-           note_offered(run, is, {5, "goal 5"});
+           note_offered(run, is, std::nullopt);
          } else {
-           note_offered(run, is, {ideal_lanes(traffic).p99_ms + 4, "ideal lanes + 4"});
+           note_offered(run, is, Run::Against{ideal_lanes(traffic).p99_ms, "ideal lanes"});
          }
          return {};
        }});
@@ -221,12 +220,8 @@ Case hot() {
 }  // namespace
 
 std::vector<Case> sessions_log_cases() {
-  Case no_backoff = preloaded("b1d.log", 10, 10);
-  no_backoff.rate_goal = 1'000'000;
-  Case no_handler = preloaded("b3.1.log", 1'000, 0);
-  no_handler.rate_goal = 5'000'000;
-  return {std::move(no_backoff),
-          std::move(no_handler),
+  return {preloaded("b1d.log", 10, 10),
+          preloaded("b3.1.log", 1'000, 0),
           offered("b2.1k", 1'000, 0),
           offered("b2.100k", 100'000, 0),
           offered("b2.1k.failing", 1'000, 10),

@@ -171,14 +171,12 @@ Status scan_rocksdb(Run& run) {
 std::vector<Case> store_hot_cases() {
   std::vector<Case> cases;
   for (const StoreSize& size : kStoreSizes) {
-    const double budget = size.keys == kStoreSizes[0].keys ? 25 : 100;
     const auto inputs = std::make_shared<StoreInputs>(size.keys);
     Case get;
     get.name = fmt::format("get.{}", size.name);
     get.unit = "record";
     get.items = 5'000'000;
     get.counted = 1'000'000;
-    get.budget_ns = budget;
     get.contenders = {with_inputs("weir", inputs, get_hot),
                       with_inputs("std_unordered_map", inputs, get_std_map)};
     Case update = get;
@@ -187,7 +185,6 @@ std::vector<Case> store_hot_cases() {
                          with_inputs("std_unordered_map", inputs, update_std_map)};
     Case committed = update;
     committed.name = fmt::format("update_and_commit.{}", size.name);
-    committed.budget_ns.reset();
     committed.contenders.front() = with_inputs("weir", inputs, update_and_commit);
     for (Case* one : {&get, &update, &committed}) {
       cases.push_back(std::move(*one));

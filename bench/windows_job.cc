@@ -236,7 +236,6 @@ std::vector<Case> all_cases() {
       make_case("memory.200-windows", kSparse, 2'000'000, kTumbling, kUnwindowed),
       make_case("memory.2000-windows", kSparse, 20'000'000, kTumbling, kUnwindowed),
   };
-  cases.front().budget_ns = 100;
   Case& per_result = cases.emplace_back(
       make_case("hopping-per-result.1M", kMany, 500'000, kHoppingOnClose, kTumblingOnClose));
   per_result.contenders = {{"weir", [=](Run& run) { return compare_per_result(run, kMany); }}};

@@ -266,7 +266,6 @@ Case make_case(const Setting& setting) {
     one.name += ".exactly_once";
     one.contenders.resize(1);
   } else if (durability == "memory") {
-    one.budget_ns = small ? 250 : 450;
     one.contenders.push_back(
         {"rocksdb_get_put",
          [vocabulary = setting.vocabulary](Run& run) { return count_in_rocksdb(run, vocabulary); },

@@ -1,4 +1,3 @@
-# For --baseline-dir, copy this folder to bench/ of an earlier release, and add it there with add_subdirectory().
 add_executable(weir_ordinary latency.cc main.cc plain_jobs.cc special_jobs.cc state_jobs.cc)
 weir_compile_fast(weir_ordinary)
 weir_proto(ordinary bench/ordinary/order.proto)

@@ -1,5 +1,4 @@
-// The programs of `scripts/bench ordinary`. They compile with 0.6 too, so that releases can be
-// compared.
+// The programs of `scripts/bench ordinary`.
 //
 //   weir_ordinary JOB [OPTION]...       with the options of run_main()
 //   weir_ordinary latency ARGUMENT...   see latency.h

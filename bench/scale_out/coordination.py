@@ -23,7 +23,6 @@ PORT, HTTP_PORT = 9092, 9100  # of the virtual network; the instances' pages fol
 ROWS_PER_INSTANCE = 500
 SETTLE_SECONDS = 5
 REAL_SECONDS_MAX = 3600
-GROWTH_GOAL = 2
 ASSIGNMENT = "assignment_topic"
 KINDS = {"data": ("Produce", "Fetch"),
          "commits": ("InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn",
@@ -116,8 +115,6 @@ def compare(options: argparse.Namespace) -> None:
     for name in sorted(small.keys() | large.keys()):
         report(f"{few}.{name}", small.get(name, 0), 0, "")
         report(f"{many}.{name}", large.get(name, 0), small.get(name, 0), f"{few} instances")
-    total = "coordination.bytes"
-    report(total, large[total], GROWTH_GOAL * small[total], "goal")
 
 
 def parse_options() -> argparse.Namespace:

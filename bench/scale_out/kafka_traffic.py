@@ -104,7 +104,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--orders", type=int, default=1_000_000, help="of the backlog (1000000)")
     parser.add_argument("--bin-dir", type=Path, default=HERE.parents[1] / "build" / "bin",
                         help="the folder of weir and scale_out_bench")
-    parser.add_argument("--baseline-dir", type=Path, help="the folder of another release's scale_out_bench")
+    parser.add_argument("--baseline-dir", type=Path, help="the folder of another build's scale_out_bench")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
     if unknown := set(options.cases) - {"1", "2", "3", "4", "6", "8", "backlog"}:

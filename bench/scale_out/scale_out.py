@@ -29,7 +29,6 @@ kafka = side_by_side.kafka
 INSTANCES = 4
 CALM_SECONDS = 5  # at the end of each phase
 OUTAGE_SECONDS = 15  # longer than a session of Weir
-KILL_GOAL_MS = 15_000
 Figures = dict[str, float]  # in milliseconds
 
 
@@ -180,9 +179,7 @@ def compare(folder: Path, options: argparse.Namespace) -> None:
         return
     figures = measure(lambda servers: weir_command(options.bin_dir, servers), folder / "weir", options)
     for name, value in figures.items():
-        if name == "kill.pause":
-            report(name, value, KILL_GOAL_MS, "goal")
-        elif name == "broker_restart.pause":
+        if name == "broker_restart.pause":
             report(name, value, figures["broker_restart.duration"], "the outage")
         else:
             report(name, value, baseline.get(name))

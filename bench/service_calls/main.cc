@@ -1,4 +1,4 @@
-// The handler of service_calls.py. It uses only the API of 0.5, so that releases can be compared.
+// The handler of service_calls.py.
 //
 //   service_calls_bench IP:PORT|none [OPTION]...       with the options of run_main()
 #include <weir/main.h>

@@ -17,6 +17,7 @@ LATENCY_CASES = ["embedded.2", "clients.0"]  # each takes four seconds
 SESSIONS_CASES = {"b1a.simulated", "b1b.simulated", "b1a.real", "b1d.memory", "b1d.log", "b2.1k", "b2.100k",
                   "b2.1k.failing", "b2.100k.failing", "b2.1k.saturated", "b2.100k.saturated", "b3.1.memory",
                   "b3.1.memory.1m", "b3.1.log", "b3.5.hot", "million"}
+WITHOUT_PEER = {"latency", "queries", "app-restart"}
 COLUMNS = ["job", "metric", "value", "unit", "ratio", "against"]
 
 
@@ -46,11 +47,9 @@ def check_json(program):
         mine = [figure for figure in figures if figure["job"] == job]
         for metric in ("cpu", "cpu_min", "cpu_max", "rate"):
             assert any(figure["metric"].endswith("weir." + metric) for figure in mine), (job, metric)
-        assert any(figure["ratio"] is not None for figure in mine), job
+        assert job in WITHOUT_PEER or any(figure["ratio"] is not None for figure in mine), job
     sessions = {figure["metric"].split(".weir.")[0] for figure in figures if figure["job"] == "sessions"}
     assert SESSIONS_CASES <= sessions, SESSIONS_CASES - sessions
-    budgets = {figure["against"] for figure in figures if figure["job"] == "word-count"}
-    assert {"budget 250", "budget 450"} <= budgets, budgets
 
 
 def check_text(program):
