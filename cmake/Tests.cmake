@@ -1,7 +1,23 @@
 # How tests are compiled and registered.
 
-# weir_add_test(NAME LABEL.NAME COMMAND ...): add_test, for a test that has one label and prints its CPU time for
-# scripts/test_report.py.
+set(weir_full_parts 16)  # of scripts/test --full
+
+# weir_part_of_test(VARIABLE NAME): the part depends only on the name, so adding a test moves no other one. The shards
+# NAME.0, NAME.1 and so on are in consecutive parts.
+function(weir_part_of_test variable name)
+  set(shard 0)
+  if(name MATCHES "^(.+)\\.([0-9]+)$")
+    set(name ${CMAKE_MATCH_1})
+    set(shard ${CMAKE_MATCH_2})
+  endif()
+  string(MD5 hash ${name})
+  string(SUBSTRING ${hash} 0 6 hash)
+  math(EXPR part "(0x${hash} + ${shard}) % ${weir_full_parts} + 1")
+  set(${variable} ${part} PARENT_SCOPE)
+endfunction()
+
+# weir_add_test(NAME LABEL.NAME COMMAND ...): add_test, for a test that prints its CPU time for scripts/test_report.py.
+# Its labels are LABEL and part-N.
 function(weir_add_test)
   cmake_parse_arguments(arg "" "NAME;WORKING_DIRECTORY" "COMMAND" ${ARGN})
   if(NOT arg_WORKING_DIRECTORY)
@@ -10,7 +26,8 @@ function(weir_add_test)
   add_test(NAME ${arg_NAME} COMMAND ${PROJECT_SOURCE_DIR}/tests/support/timed ${arg_COMMAND}
            WORKING_DIRECTORY ${arg_WORKING_DIRECTORY})
   string(REGEX MATCH "^[^.]+" label ${arg_NAME})
-  set_tests_properties(${arg_NAME} PROPERTIES LABELS ${label})
+  weir_part_of_test(part ${arg_NAME})
+  set_tests_properties(${arg_NAME} PROPERTIES LABELS "${label};part-${part}")
   # The long repetitions exceed the usual timeouts. The call is deferred, because the caller sets those afterwards.
   if("$ENV{WEIR_TEST_FULL}")
     cmake_language(EVAL CODE "cmake_language(DEFER CALL set_tests_properties ${arg_NAME} PROPERTIES TIMEOUT 14400)")

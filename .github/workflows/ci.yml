@@ -6,7 +6,7 @@ on:
   pull_request:
   workflow_dispatch:
   schedule:
-    - cron: "17 2 * * 0"  # weekly, with --full
+    - cron: "17 2 * * 0"  # weekly
 
 permissions:
   contents: read
@@ -25,16 +25,19 @@ jobs:
           - {name: default, command: .ci/run}
           - {name: tsan, command: .ci/run tsan}
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 180 }}
-    container:
+    timeout-minutes: 180
+    container: &container
       image: debian:12
       # Tests kill process trees, so something must reap orphans. Chromium needs more than 64 MiB of shared memory.
       options: --init --shm-size 1g
+      env:
+        CCACHE_DIR: /var/cache/ccache
+        CCACHE_MAXSIZE: 2G
+        LANG: C.UTF-8
     env:
-      CCACHE_DIR: /var/cache/ccache
-      CCACHE_MAXSIZE: 2G
-      LANG: C.UTF-8
-    steps:
+      CACHE: ${{ matrix.name }}
+      COMMAND: ${{ matrix.command }}
+    steps: &steps
       # Without git, the checkout is an archive. The linters compare with an earlier commit.
       - name: Install git
         run: |
@@ -50,7 +53,22 @@ jobs:
           node-version: 26
       - uses: actions/cache@v5
         with:
-          path: ${{ env.CCACHE_DIR }}
-          key: ccache-${{ matrix.name }}-${{ github.sha }}
-          restore-keys: ccache-${{ matrix.name }}-
-      - run: ${{ matrix.command }} ${{ github.event_name == 'schedule' && '--full' || '' }}
+          path: /var/cache/ccache
+          key: ccache-${{ env.CACHE }}-${{ github.sha }}
+          restore-keys: ccache-${{ env.CACHE }}-
+      - run: sh -ec "$COMMAND"
+
+  full:
+    name: full ${{ matrix.part }}
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, alone]
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    container: *container
+    env:
+      CACHE: ${{ matrix.part == 'alone' && 'alone' || 'full' }}
+      COMMAND: .ci/run setup; scripts/test --full ${{ matrix.part }}
+    steps: *steps

@@ -17,14 +17,18 @@ foreach(client ConfluentKafka KafkaPython DebianKafkaPython KafkaJs FranzGo)
   weir_compat_test(${client} clients_test.${client})
 endforeach()
 
+# Each of these builds its release. The numbers in their names put them into different parts of scripts/test --full.
+foreach(minor RANGE 2 6)
+  weir_compat_test(rolling_upgrade.0.${minor} rolling_upgrade_test.RollingUpgradeFrom0${minor})
+endforeach()
+
 # Every other NAME_test.py is the test compat.NAME.
 file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
-list(REMOVE_ITEM modules compat_test.py clients_test.py)
+list(REMOVE_ITEM modules compat_test.py clients_test.py rolling_upgrade_test.py)
 list(TRANSFORM modules REPLACE "_test\\.py$" "")
 foreach(name IN LISTS modules)
   weir_compat_test(${name} ${name}_test)
 endforeach()
-set_tests_properties(compat.rolling_upgrade PROPERTIES TIMEOUT 6000)  # it builds five releases
 
 # The programs that these tests run, one per file.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)

@@ -26,6 +26,7 @@ def build_release(folder, commit, variable):
     subprocess.run(["tar", "-xC", folder], input=archive.stdout, check=True)
     build = pathlib.Path(folder, "build")
     subprocess.run(["cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
+                    "--toolchain", ROOT / "cmake/LocalCompiler.cmake",
                     "-DCMAKE_CXX_FLAGS=-O0 -g0 -w", "-DWEIR_BUILD_TESTS=OFF", "-DWEIR_BUILD_BENCH=OFF",
                     "-DWEIR_WERROR=OFF", "-DWEIR_GROUP_FILES=32", "-DWEIR_PRECOMPILE=ON"], check=True)
     subprocess.run(["cmake", "--build", build, "--target", "weir", "--parallel", "2"], check=True)
@@ -53,7 +54,7 @@ class MixedNodes(replication_test.Nodes):
                 return b"weir.version" in response.read(*struct.unpack(">i", response.read(4)))
 
 
-class RollingUpgrade(replication_test.Replication):
+class RollingUpgradeFrom02(replication_test.Replication):
     release = "0.2"
     test_kills_pauses_and_a_rolling_restart = None
 
@@ -124,7 +125,7 @@ class RollingUpgrade(replication_test.Replication):
         self.finish()
 
 
-class RollingUpgradeFrom03(RollingUpgrade):
+class RollingUpgradeFrom03(RollingUpgradeFrom02):
     release = "0.3"
     test_nothing_is_lost_and_features_wait_for_the_last_node = None
 

@@ -31,9 +31,6 @@ class Stages(unittest.TestCase):
     def test_both_tiers_and_asan_run_however_late_it_is(self):
         self.assertEqual(self.run_ci(), (["", "--preset release", "--preset asan"], "33 passed, 0 failed", 0))
 
-    def test_the_long_repetitions_run_on_the_optimized_build(self):
-        self.assertEqual(self.run_ci("--full")[0], ["", "--preset release --full", "--preset asan --full"])
-
     def test_tsan_runs_when_it_is_named(self):
         self.assertEqual(self.run_ci("tsan"), (["--preset tsan"], "10 passed, 0 failed", 0))
 

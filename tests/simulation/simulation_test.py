@@ -24,6 +24,7 @@ from simulate import BIN, HERE, UNSUPPORTED, Outcome, simulate_all
 FULL = os.environ.get("WEIR_TEST_FULL") == "1"
 SEED = int(os.environ.get("WEIR_TEST_SEED") or (random.randrange(10**6) if FULL else 1))
 JOBS = len(os.sched_getaffinity(0)) if FULL else 1
+SHARD, SHARDS = map(int, os.environ.get("WEIR_TEST_SHARD", "1/1").split("/"))
 
 
 def in_virtual_time(source: str) -> subprocess.CompletedProcess[str]:
@@ -48,9 +49,13 @@ def schedules(path: str, count: int) -> Iterator[Plan]:
     return (dataclasses.replace(plan, seed=plan.seed + step) for step in range(count))
 
 
+def share_of(plans: Iterable[Plan]) -> Iterator[Plan]:
+    return itertools.islice(plans, SHARD - 1, None, SHARDS)
+
+
 class Case(unittest.TestCase):
     def assert_pass(self, plans: Iterable[Plan]) -> None:
-        for outcome in simulate_all(plans, JOBS):
+        for outcome in simulate_all(share_of(plans), JOBS):
             with self.subTest(seed=outcome.plan.seed):
                 if outcome.report.failures:
                     self.fail(
@@ -68,7 +73,7 @@ class Seeds(Case):
 
     def test_three_nodes_with_kills_repeat_their_trace(self) -> None:
         plans = (plan for seed in range(SEED, SEED + 1000) if (plan := generate(seed, "cluster")).has("kill"))
-        for plan, _ in zip(plans, range(20 if FULL else 1), strict=False):
+        for plan in share_of(itertools.islice(plans, 20 if FULL else 1)):
             chain = dataclasses.replace(plan, pipeline=plan.seed)  # see "A seed repeats" in deployment_simulation.md
             first, second = (outcome.report for outcome in simulate_all([chain, chain], JOBS))
             with self.subTest(seed=plan.seed):
