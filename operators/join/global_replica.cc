@@ -4,6 +4,7 @@
 #include "operators/commit/state_directory.h"
 #include "operators/task/byte_fields.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>
 
@@ -68,6 +69,7 @@ std::vector<state::KeyValueStore*> GlobalReplica::stores() const {
 }
 
 Result<bool> GlobalReplica::resume_from_checkpoint(std::int32_t partitions) {
+  WEIR_ASSERT(positions_.empty());
   WEIR_TRY_ASSIGN(auto position, saved_offsets_->position());
   WEIR_TRY_ASSIGN(const auto offsets, saved_offsets_->get(table_.topic));
   if (!position.has_value() || !offsets.has_value() || !store_->position().has_value()) {
@@ -205,6 +207,7 @@ Status GlobalReplica::read(Duration timeout) {
   WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(timeout));
   for (const RecordBlock& block : blocks) {
     WEIR_TRY(block.status);
+    WEIR_ASSERT(block.assignment < positions_.size());
     WEIR_TRY(writer_->apply(partition(block.assignment).partition, block.records));
     positions_[block.assignment].next_offset = block.next_offset;
     positions_[block.assignment].leader_epoch = block.leader_epoch;
@@ -233,6 +236,7 @@ Status GlobalReplica::checkpoint() {
   if (saved_offsets_ == nullptr || positions_ == saved_positions_) {
     return {};
   }
+  WEIR_ASSERT(!positions_.empty() && positions_.size() >= saved_positions_.size());
   WEIR_TRY(schemas_.record());  // no Committer sees these rows
   for (state::KeyValueStore* store : stores()) {
     store->wait_checkpoint().ignore("the next checkpoint includes the keys of a failed one");

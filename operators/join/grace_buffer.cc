@@ -4,6 +4,8 @@
 #include "operators/task/byte_fields.h"
 #include "operators/task/input_fractions.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -149,6 +151,7 @@ Status GraceBuffer::add(ByteView key, NullableBytes value, const RecordContext& 
 
 Status GraceBuffer::release(Timestamp until, const Flow& cause, Release& release,
                             const Visitor& visit) {
+  WEIR_ASSERT(!release.is_paused());
   release.begin();
   if (earliest_ > until) {
     return {};

@@ -4,6 +4,8 @@
 #include "operators/task/store_lateness.h"
 #include "operators/task/task_trace.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 
 namespace weir::internal {
@@ -58,6 +60,7 @@ bool HoldingOperator::is_late(const Flow& flow) {
 }
 
 void HoldingOperator::report_late(LateKind kind, const Flow& flow, std::int64_t limit_ms) {
+  WEIR_ASSERT(flow.record.timestamp < released_);
   const std::int64_t lateness_ms = add_or_max(released_ - flow.record.timestamp, holding_.grace_ms);
   site_.task.late_records().add({kind, store_name_, lateness_ms, limit_ms});
   if (kind == LateKind::kOrder) {
@@ -66,6 +69,8 @@ void HoldingOperator::report_late(LateKind kind, const Flow& flow, std::int64_t 
 }
 
 Status HoldingOperator::hold(const ErasedRecord& record, const Flow& flow) {
+  WEIR_ASSERT(record.key != nullptr);
+  WEIR_ASSERT(flow.record.timestamp >= released_);
   bounds_.make_room();
   WEIR_TRY(buffer_.add(join_key_of(record, *key_, flow).bytes,
                        record.value == nullptr ? NullableBytes() : value_->write(record.value),

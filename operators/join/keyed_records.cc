@@ -2,6 +2,8 @@
 
 #include "operators/task/byte_fields.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -31,6 +33,7 @@ ByteView KeyedRecords::row_key(JoinSide side, std::uint32_t position) {
 }
 
 Result<KeyedRecords::Row> KeyedRecords::get(JoinSide side, std::uint32_t position) {
+  WEIR_ASSERT(position < size(side));
   WEIR_TRY_ASSIGN(const state::NullableValue found, rows_.peek(row_key(side, position)));
   if (!found.has_value() || found->value.size() < sizeof(Timestamp)) {
     return Error(Errc::kCorrupt,
@@ -43,6 +46,7 @@ Result<KeyedRecords::Row> KeyedRecords::get(JoinSide side, std::uint32_t positio
 }
 
 Status KeyedRecords::write(JoinSide side, std::uint32_t position, const Row& row) {
+  WEIR_ASSERT(position <= size(side));
   value_.clear();
   append_number(row.end, value_);
   value_.append(row.value);
@@ -73,6 +77,7 @@ Status KeyedRecords::push_back(JoinSide side, const Row& row) {
 }
 
 Status KeyedRecords::erase(JoinSide side, std::uint32_t position) {
+  WEIR_ASSERT(position < size(side));
   WEIR_TRY_ASSIGN(const Row front, get(side, 0));
   if (position != 0) {
     WEIR_TRY(write(side, position, front));
@@ -113,6 +118,7 @@ Result<std::optional<KeyedRecords::Row>> KeyedRecords::erase_front(JoinSide side
     ++queues_[side].first;
     --queues_[side].size;
   }
+  WEIR_ASSERT(front.has_value() == (size(side) > 0));
   if (erased_at.has_value()) {
     WEIR_TRY(write_queues(*erased_at));
   }

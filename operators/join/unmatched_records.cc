@@ -2,6 +2,8 @@
 
 #include "operators/task/byte_fields.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -128,6 +130,7 @@ void UnmatchedRecords::take_closed(Timestamp time) {
 }
 
 Timestamp UnmatchedRecords::time_after_both_firsts() const {
+  WEIR_ASSERT(!counts_[kLeftSide].empty() && !counts_[kRightSide].empty());
   const JoinSide later = first(kLeftSide) >= first(kRightSide) ? kLeftSide : kRightSide;
   const auto [time, count] = *counts_[later].begin();
   if (count > 1 || (later == kRightSide && counts_[kLeftSide].contains(time))) {
@@ -144,6 +147,7 @@ Timestamp UnmatchedRecords::time_after_both_firsts() const {
 
 Status UnmatchedRecords::release(Timestamp time, std::optional<Timestamp> now, const Pauses& pauses,
                                  const Visitor& visit) {
+  WEIR_ASSERT(resume_at_.empty() || !closed_.empty());
   take_closed(time);  // a release that was paused in an earlier run has not begun in this one
   for (; !closed_.empty(); closed_.pop_front()) {
     state::KeyRange range = state::KeyRange::with_prefix(encode_unmatched_key(closed_.front()));

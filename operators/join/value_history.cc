@@ -1,5 +1,6 @@
 #include "operators/join/value_history.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/endian.h>
 #include <weir/state/serde.h>
 
@@ -90,6 +91,8 @@ Status ValueHistory::load_deletions(const std::string& from) {
 }
 
 Status ValueHistory::expire(Timestamp horizon) {
+  WEIR_ASSERT(deletions_.size() <= kQueuedDeletionsMax);
+  WEIR_ASSERT(deletions_.empty() || deletions_.rbegin()->first <= queued_before_);
   if (!load_from_.has_value() && deletions_.empty() && queued_before_ < horizon) {
     queued_before_ = INT64_MAX;
     load_from_.emplace();
