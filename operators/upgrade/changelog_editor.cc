@@ -2,6 +2,7 @@
 
 #include "operators/commit/session_keys.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/endian.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
@@ -191,6 +192,7 @@ Status ChangelogEditor::send_copy(const RecordView& entry, ByteView value, Parti
 
 Status ChangelogEditor::move_entry(const RecordView& entry, PartitionId home,
                                    std::int32_t partitions, const Send& send) const {
+  WEIR_ASSERT(home >= PartitionId(0) && home.value() < partitions);
   if (is_quarantine_key(entry.key.view()) && kind_ == ChangelogKind::kSessions) {
     const std::string flag = quarantine_key(QuarantineKeyKind::kFlag, {});
     WEIR_TRY(send(home, {ByteView(flag), kQuarantineFlag, entry.timestamp, {}}));
@@ -213,6 +215,7 @@ Status ChangelogEditor::copy_to(const std::string& target) const {
 
 // A store takes its time from the keys in its changelog, including those of tombstones.
 Status ChangelogEditor::share_store_time(std::int32_t partitions, std::int32_t families) const {
+  WEIR_ASSERT(families > 0 && partitions % families == 0);
   struct Latest {
     Timestamp time = INT64_MIN;
     std::string key;

@@ -1,5 +1,6 @@
 #include "operators/upgrade/key_directory.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/murmur2.h>
 
 #include <algorithm>
@@ -21,6 +22,7 @@ KeyDirectory::Slot& KeyDirectory::slot_of(const Slot& wanted) {
 void KeyDirectory::grow() {
   constexpr std::size_t kSlotsMin = 1024;
   std::vector<Slot> larger(std::max(kSlotsMin, 2 * slots_.size()));
+  WEIR_ASSERT(larger.size() <= 2 * kKeysMax);
   for (const Slot& slot : std::exchange(slots_, std::move(larger))) {
     if (slot.partition >= 0) {
       slot_of(slot) = slot;
@@ -46,6 +48,7 @@ PartitionId KeyDirectory::claim(ByteView key, PartitionId partition) {
   if (!is_full()) {
     slot = wanted;
     ++size_;
+    WEIR_ASSERT(2 * size_ <= slots_.size());
   }
   return partition;
 }

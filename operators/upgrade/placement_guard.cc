@@ -4,6 +4,7 @@
 #include "operators/upgrade/key_placement.h"
 #include "operators/upgrade/plan_registry.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
@@ -131,6 +132,7 @@ Status PlacementGuard::start_without_state() {
 }
 
 Status PlacementGuard::set_placement(Placement placement) {
+  WEIR_ASSERT(placement >= placement_);
   PlanRegistry registry(log_, scope_.plans_owner, scope_.replication_factor);
   WEIR_TRY(registry.load());
   const std::string& topic = scope_.topics.front();
@@ -195,6 +197,7 @@ Status PlacementGuard::survey_again(PlacementSurvey& survey) {
 }
 
 Status PlacementGuard::leave_partitioner(const TopicPartition& source, const RecordView& record) {
+  WEIR_ASSERT(placement_ < Placement::kCustom);
   WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(log_.admin(), source.topic));
   if (!topic) {
     return {};  // its reader is about to give it up

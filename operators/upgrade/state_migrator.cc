@@ -7,6 +7,7 @@
 
 #include <weir/operators/internal/hidden_group.h>
 #include <weir/operators/internal/session_families.h>
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/layout_compatibility.h>
 
@@ -321,6 +322,7 @@ Result<std::set<std::string>> StateMigrator::choose_splits(const Plan& plan,
 
 Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next,
                                        std::unique_ptr<MigrationLock> lock) {
+  WEIR_ASSERT(has_loaded_);
   WEIR_TRY_ASSIGN(Migration migration, plan_migration(plan, next));
   if (!changes_data(migration, next)) {
     return migration;
@@ -349,6 +351,7 @@ Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& nex
   if (!is_readable.ok() && changes_data(migration, next)) {
     return is_readable.error();
   }
+  WEIR_ASSERT(lock != nullptr);
   migration.lock = std::move(lock);
   return migration;
 }
@@ -440,6 +443,8 @@ Status StateMigrator::add_companion(const ColumnMigration& columns, TopicSpec sp
 // Columns change under the old names of their stores, and new companions get the final partitions.
 Status StateMigrator::migrate_states(const Migration& migration,
                                      std::span<const TopicSpec> topics) {
+  WEIR_ASSERT(migration.lock != nullptr || (migration.states.empty() && migration.columns.empty()));
+  WEIR_ASSERT(recorded_.obsolete_topics.empty());
   for (const ColumnMigration& columns : migration.columns) {
     RecordedPlan plan = recorded_;
     plan.conversions[column_conversion_key(columns.before.changelog)] = columns.change.text();
@@ -491,6 +496,7 @@ Status StateMigrator::replace_repartition(TopicSpec spec, RecordedPlan& next) {
 
 Status StateMigrator::inherit(const Migration& migration, std::span<const TopicSpec> topics,
                               RecordedPlan& next) {
+  WEIR_ASSERT(migration.lock != nullptr || migration.successions.empty());
   std::vector<TaskInheritance> inheritances;
   std::set<std::string> sources;
   for (const Succession& succession : migration.successions) {
@@ -514,6 +520,8 @@ Status StateMigrator::inherit(const Migration& migration, std::span<const TopicS
 
 Status StateMigrator::apply(const Migration& migration, RecordedPlan next,
                             std::span<const TopicSpec> topics) {
+  WEIR_ASSERT(migration.lock != nullptr ||
+              (migration.dropped_topics.empty() && migration.handovers.empty()));
   WEIR_TRY(note_grown_inputs(next));
   assign_generations(migration, next);
   keep_earlier_layouts(migration, next);

@@ -4,6 +4,7 @@
 #include "operators/task/operator_times.h"
 #include "operators/upgrade/plan_comparison.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/session_claim.h>
 
 #include <algorithm>
@@ -106,6 +107,7 @@ void TaskInheritance::Times::pass_to(CommittedOffset& committed, bool is_reparti
 }
 
 Status TaskInheritance::collect() {
+  WEIR_ASSERT(succession_.families > 0);
   const bool is_lanes = succession_.from_group != before_.application_id;
   times_.assign(static_cast<std::size_t>(succession_.families), {});
   WEIR_TRY_ASSIGN(const auto commits, log_.admin().group_offsets(succession_.from_group));
@@ -120,6 +122,7 @@ Status TaskInheritance::collect() {
 
 // The format is in docs/internals/formats/recorded_plan.md.
 Status TaskInheritance::save(PlanRegistry& registry) {
+  WEIR_ASSERT(std::cmp_equal(times_.size(), succession_.families));
   std::string bytes;
   append_number(before_.generation, bytes);
   append_number(succession_.families, bytes);
@@ -191,6 +194,7 @@ Status TaskInheritance::commit_topic(const std::string& group, const std::string
 
 // An input that the tasks leave is still read by the sub-topology that repartitions it.
 Status TaskInheritance::commit(UncommittedStart uncommitted) const {
+  WEIR_ASSERT(std::cmp_equal(times_.size(), succession_.families));
   for (const auto& [topic, groups] : groups_by_topic(after_)) {
     if (std::ranges::count(succession_.from, topic) + std::ranges::count(succession_.to, topic) ==
         0) {
