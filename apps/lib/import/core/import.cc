@@ -4,6 +4,7 @@
 #include "apps/lib/import/core/topic_writer.h"
 
 #include <weir/import/import.h>
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -125,6 +126,8 @@ class ImportRun {
   }
 
   Status open() {
+    WEIR_ASSERT(!writer_.has_value());
+    WEIR_ASSERT(resyncs_ || !replaced_.has_value());
     WEIR_TRY(resyncs_ ? Status() : check_free());
     if (!std::exchange(is_responsible_, true)) {
       outage_.end();  // waiting for another process was no failure
@@ -218,6 +221,7 @@ class ImportRun {
 
   Status commit(const std::string& position) {
     WEIR_TRY(replaced_ ? release_replaced() : Status());
+    WEIR_ASSERT(!replaced_.has_value());
     WEIR_TRY_ASSIGN(const std::uint64_t records, writer_->commit(position));
     progress_.imported += records;
     resyncs_ = false;

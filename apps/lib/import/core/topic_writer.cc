@@ -3,6 +3,7 @@
 #include "apps/lib/import/core/history_config.h"
 #include "apps/lib/import/core/stale_keys.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/json_text.h>
@@ -161,6 +162,7 @@ Status TopicWriter::write(const std::string& topic, const RecordRef& record) {
     WEIR_TRY(open_topic(topic, cli::history_config()).status());
     found = topics_.find(topic);
   }
+  WEIR_ASSERT(found != topics_.end());
   Topic& to = found->second;
   if (!to.layout) {
     WEIR_TRY_ASSIGN(to.layout, to.sink.layout());
@@ -215,6 +217,7 @@ Result<std::optional<std::uint32_t>> TopicWriter::sweep(const std::string& topic
   for (const std::string& key : stale.keys()) {
     WEIR_TRY(write(topic, {ByteView(key), {}, time, {}}));
   }
+  WEIR_ASSERT(uncommitted_ == stale.keys().size());
   return stale.next_part();
 }
 
@@ -242,6 +245,7 @@ Result<bool> TopicWriter::forget_if_deleted(const std::string& topic) {
 
 Status TopicWriter::store(const std::string& position) {
   if (amendments_left_ > 0) {
+    WEIR_ASSERT(amended_position_.has_value() && record_.position.size() > kWholeRecordBytesMax);
     const std::string amendment = record_.encode_amendment(position, amended_records_);
     if (amendment.size() < std::min(amendments_left_, record_.position.size())) {
       amendments_left_ -= amendment.size();
@@ -262,6 +266,7 @@ Status TopicWriter::store(const std::string& position) {
 }
 
 Result<std::uint64_t> TopicWriter::commit(const std::string& position) {
+  WEIR_ASSERT(uncommitted_ == 0 || !written_.empty());
   for (const auto& written : std::exchange(written_, {})) {
     written->second.layout.reset();
     amended_records_[written->first] = written->second.origin->records;

@@ -1,5 +1,7 @@
 #include "apps/lib/import/postgres/chunk.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 
 namespace weir::importing {
@@ -11,6 +13,7 @@ constexpr std::size_t kChunkBytesMax = 16U << 20U;
 std::string_view unescape_copy_text(std::string_view text, std::string& out) {
   constexpr std::string_view kLetters = "bfnrtv";
   const std::size_t start = out.size();
+  WEIR_ASSERT(start + text.size() <= out.capacity());
   for (std::size_t i = 0; i < text.size(); ++i) {
     const bool is_escape = text[i] == '\\' && i + 1 < text.size();
     i += is_escape ? 1U : 0U;
@@ -43,6 +46,7 @@ Result<bool> Chunk::read(Connection& sql, const RowEncoder& encoder) {
 }
 
 void Chunk::add_tombstone(std::string_view key) {
+  WEIR_ASSERT(by_key_.empty());  // it points into events_ and bytes_
   events_.push_back({.start = bytes_.size(), .key_size = key.size()});
   bytes_ += key;
 }

@@ -2,6 +2,7 @@
 
 #include "apps/lib/import/postgres/slot.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/pause.h>
 
 #include <fmt/format.h>
@@ -80,6 +81,7 @@ Status SlotReader::acquire() {
 // catalog. The stream has passed those now, and a new sender skips them. Whatever the old one has
 // withheld must be visible to the copy.
 Status SlotReader::renew_stream() {
+  WEIR_ASSERT(!transaction_.has_value());
   WEIR_TRY_ASSIGN(const bool is_affected, may_keep_stale_catalog(ports_.sql));
   if (!is_affected) {
     return {};
@@ -185,6 +187,7 @@ Status SlotReader::check_catalog(ImportWriter& out, MonotonicTime now) {
 
 Status SlotReader::sweep(const ImportedTable& table, ImportWriter& out) {
   std::optional<TableSweep>& sweep = table.position->sweep;
+  WEIR_ASSERT(sweep.has_value() && !table.position->copies_all());
   WEIR_TRY_ASSIGN(const auto next,
                   out.sweep(table.topic, sweep->ends, sweep->part, commit_timestamp(time_)));
   sweep->part = next.value_or(0);
@@ -212,6 +215,7 @@ Status SlotReader::work_between_transactions(ImportWriter& out, MonotonicTime no
 }
 
 Result<bool> SlotReader::append(ImportWriter& out) {
+  WEIR_ASSERT(!transaction_.has_value());
   WEIR_TRY(keep_alive());
   has_records_ = true;
   WEIR_TRY(copier_.append(out, commit_timestamp(time_)));
@@ -248,6 +252,7 @@ Result<bool> SlotReader::read(ImportWriter& out, Duration timeout) {
       now = system_clock().monotonic();
     }
   }
+  WEIR_ASSERT(!transaction_.has_value() && !copier_.is_appending());
   return true;
 }
 

@@ -3,6 +3,7 @@
 #include "apps/lib/import/postgres/repair_plan.h"
 #include "apps/lib/import/postgres/slot.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
@@ -68,6 +69,7 @@ Result<bool> TableCopier::is_ready(const ImportedTable& table, MonotonicTime now
 }
 
 Status TableCopier::read_rows(const ImportedTable& table, TableSql& statements, Pace& pace) {
+  WEIR_ASSERT(pace.rows > 0 && pace.keys > 0);
   const std::set<std::string>& lacking = table.position->lacking;
   const auto count = static_cast<std::ptrdiff_t>(std::min(pace.keys, lacking.size()));
   answered_ = {lacking.begin(), std::next(lacking.begin(), count)};
@@ -136,6 +138,7 @@ Status TableCopier::end_reading(const PublishedTable& table) {
 // Returns false if the catalog has changed. Lacking rows take turns with other work, because they
 // may never end.
 Result<bool> TableCopier::read_chunk(const ImportedTable& table, ImportWriter& out) {
+  WEIR_ASSERT(has_passed_barrier_ && has_stream_arrived_ && mark_.empty());
   TablePosition& position = *table.position;
   Pace& pace = paces_[table.topic];
   const bool may_do_other = position.lacking.empty() || pace.job == Job::kLacking;
@@ -148,6 +151,7 @@ Result<bool> TableCopier::read_chunk(const ImportedTable& table, ImportWriter& o
     WEIR_TRY_ASSIGN(live, out.live_keys(table.topic, *position.prune_part, ports_.keep_alive));
     next_part_ = live.next_part;
   }
+  WEIR_ASSERT(pace.job != Job::kLacking || !position.lacking.empty());
   if (position.sweep && position.is_before_copy()) {
     WEIR_TRY_ASSIGN(position.sweep->ends, out.end_offsets(table.topic));
   }
@@ -214,6 +218,7 @@ void TableCopier::end_copy(const ImportedTable& table) {
 
 // Only an outage discards the rows that are written, so a failure is reported as one.
 Status TableCopier::append(ImportWriter& out, Timestamp time) {
+  WEIR_ASSERT(is_appending() && table_ != 0 && encoder_.has_value());
   const ImportedTable& table = *ports_.tables.find(table_);
   if (const Status written = chunk_.write(out, table.topic, time); !written.ok()) {
     return written.error().code() != Errc::kRecordTooLarge
@@ -253,6 +258,7 @@ Result<bool> TableCopier::on_mark(std::string_view mark, ImportWriter& out, Time
   if (mark_.empty() || mark != mark_) {
     return false;
   }
+  WEIR_ASSERT(!is_appending());
   mark_.clear();
   is_arrival_new_ |= !std::exchange(has_stream_arrived_, true);
   const ImportedTable* const table = ports_.tables.find(std::exchange(table_, 0));
