@@ -1,5 +1,6 @@
 #include "apps/weir/watched_growth.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/growth_record.h>
 #include <weir/runtime/internal/partition_scanner.h>
 
@@ -43,6 +44,7 @@ class GrowthWatch {
     }
     report();
     WEIR_TRY(await_quiet());
+    WEIR_ASSERT(record_.growth.is_in_progress());
     step().phase = GrowthPhase::kOpen;
     step().cuts = cuts_;
     WEIR_TRY(write_growth_record(log_, topic.name, record_));
@@ -79,6 +81,7 @@ class GrowthWatch {
     for (const ReadPosition& mark : record_.marks) {
       cuts_.push_back(mark.next);
     }
+    WEIR_ASSERT(cuts_.size() == parents_.size());
     next_ = cuts_;
     return {};
   }

@@ -3,6 +3,8 @@
 #include "log/directory/growth_rules.h"
 #include "log/storage/partition/partition_view.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 namespace weir::log {
@@ -71,6 +73,7 @@ GrowthControl::Change GrowthControl::advance(const MetadataImage& image, const U
   }
   const std::string& text = topic->config.at(weir::internal::kGrowthSetting);
   Progress& progress = topics_.try_emplace(topic_id, Progress{text, now}).first->second;
+  WEIR_ASSERT(progress.growth == text);
   weir::internal::GrowthStep& step = growth->steps.back();
   const auto parents = image.partitions(topic_id).first(static_cast<std::size_t>(step.from));
   for (const ParentReport& report : reports) {
@@ -79,6 +82,7 @@ GrowthControl::Change GrowthControl::advance(const MetadataImage& image, const U
       progress.reports.insert_or_assign(report.partition, report);
     }
   }
+  WEIR_ASSERT(progress.reports.size() <= parents.size());
   const bool is_sealed = step.phase == weir::internal::GrowthPhase::kSealed;
   std::vector<Offset> ends = ready_ends(progress.reports, parents, is_sealed);
   const bool is_ready = ends.size() == parents.size();
@@ -92,6 +96,7 @@ GrowthControl::Change GrowthControl::advance(const MetadataImage& image, const U
     message = fmt::format("the new partitions are open topic={} before={} after={}", topic->name,
                           step.from, step.to);
   } else {
+    WEIR_ASSERT(step.phase == weir::internal::GrowthPhase::kAnnounced);
     step.phase = weir::internal::GrowthPhase::kSealed;
     message = is_ready
                   ? fmt::format("keys must now be placed by the new partition count topic={}",

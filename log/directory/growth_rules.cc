@@ -4,6 +4,7 @@
 #include "log/format/metadata/config_records.h"
 #include "log/storage/partition/topic_settings.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/topic_roles.h>
 
 #include <fmt/format.h>
@@ -135,12 +136,16 @@ Result<std::vector<MetadataRecord>> plan_announcement(const MetadataImage& image
     }
     return plan_loss_of_order(topic, std::move(growth));
   }
+  WEIR_ASSERT(!growth.is_in_progress() && partitions > topic.partitions);
   growth.steps.push_back({topic.partitions, partitions});
   return plan_growth_phase(image, topic, growth);
 }
 
 std::vector<MetadataRecord> plan_growth_phase(const MetadataImage& image, const TopicImage& topic,
                                               const weir::internal::TopicGrowth& growth) {
+  WEIR_ASSERT(!growth.steps.empty());
+  WEIR_ASSERT(std::ssize(growth.steps.back().cuts) ==
+              (growth.is_in_progress() ? 0 : growth.steps.back().from));
   std::vector<MetadataRecord> records =
       config_records(topic.name, topic.config, weir::internal::kGrowthSetting, growth.to_string());
   if (!growth.is_in_progress()) {

@@ -54,9 +54,12 @@ std::vector<KeyMove> moves_to(PartitionId partition, const std::vector<GrowthSta
     if (!stage->is_multiple()) {
       break;
     }
+    WEIR_ASSERT(partition.value() < stage->to);
+    WEIR_ASSERT(stage->step == nullptr || stage->step->to == stage->to);
     const auto older =
         std::find_if_not(stage, stages.rend(), std::mem_fn(&GrowthStage::is_multiple));
     moves.push_back({*stage, partition, std::prev(older)->from});
+    WEIR_ASSERT(stage->from % moves.back().families == 0);
     WEIR_ASSERT(moves.back().parent() < partition);
     partition = moves.back().parent();
   }
@@ -87,6 +90,7 @@ class GrowthGate::State {
     }
     std::vector<GrowthCut> left;
     for (const GrowthCut& cut : child.cuts) {
+      WEIR_ASSERT(cut.parent < partition);
       WEIR_TRY_ASSIGN(const bool is_passed, is_reached(cut, finished(cut.parent), now));
       if (!is_passed) {
         left.push_back(cut);
@@ -195,6 +199,7 @@ class GrowthGate::State {
     for (const KeyMove& move : moves) {
       const PartitionId parent = move.parent();
       if (!move.is_unordered() && !move.is_in_progress()) {
+        WEIR_ASSERT(std::ssize(move.stage.step->cuts) == move.stage.from);
         cuts.push_back({parent, move.stage.step->cuts[static_cast<std::size_t>(parent.value())]});
       } else if (!can_infer) {
         cuts.push_back({parent, kNoOffset});

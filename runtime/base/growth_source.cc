@@ -1,3 +1,4 @@
+#include <weir/runtime/assert.h>
 #include <weir/runtime/internal/growth_source.h>
 #include <weir/runtime/logger.h>
 
@@ -107,10 +108,12 @@ Status GrowthSource::release() {
     }
     WEIR_TRY_ASSIGN(partition.pending, ask_gate(partition_at(i), now));
     for (const GrowthCut& cut : partition.pending) {
+      WEIR_ASSERT(assignment_of(cut.parent) < i);
       Offset& awaited = partitions_[assignment_of(cut.parent)].awaited_cut;
       awaited = cut.offset == kNoOffset ? awaited : std::min(awaited, cut.offset);
     }
     if (partition.pending.empty()) {
+      WEIR_ASSERT(held_ > 0);
       partition.is_held = false;
       --held_;
       if (!partition.is_paused) {
@@ -136,6 +139,7 @@ Status GrowthSource::fit_ends(std::span<Offset> ends) {
   gate_.ask_again();  // its answers must not be older than the ends
   WEIR_TRY(release());
   for (std::uint32_t i = 0; i < partitions_.size(); ++i) {
+    WEIR_ASSERT(partitions_[i].is_held == !partitions_[i].pending.empty());
     for (const GrowthCut& cut : partitions_[i].pending) {
       if (ends[i] <= position(i)) {
         break;
