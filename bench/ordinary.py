@@ -20,7 +20,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from ordinary_jobs import DURABLE_WORDS, EXAMPLES, IN_MEAN, PARQUET_BARS, PLAIN, PLAIN_READS, SPECIAL_READS, STATE_READS
+from ordinary_jobs import DURABLE_WORDS, EXAMPLES, PARQUET_BARS, PLAIN, PLAIN_READS, SPECIAL_READS, STATE_READS
 from ordinary_runs import HERE, WINDOW, Latency, Runs, Usage, budget
 
 BUDGET_MIB = 256
@@ -175,15 +175,16 @@ def report_all(options: argparse.Namespace, samples: Samples, duckdb: str) -> No
             report(options.output, f"{name}.earlier.{metric}", earlier)
             report(options.output, f"{name}.against_earlier.{metric}", value, earlier, "the other build")
 
-    def mean(run: str) -> float:
-        return statistics.geometric_mean(median(run.replace("geometric_mean", name)) for name in IN_MEAN)
+    def mean(names: list[str], run: str) -> float:
+        return statistics.geometric_mean(median(run.replace("geometric_mean", name)) for name in names)
 
     for name in options.jobs:
         for metric in JOBS[name].metrics:
             compare(name, metric, JOBS[name], functools.partial(median, metric=metric))
-    for mode in ("file", "service"):
-        if all(f"{name}.{mode}" in options.jobs for name in IN_MEAN):
-            compare(f"geometric_mean.{mode}", "cpu", Job("geometric_mean.duckdb", "DuckDB"), mean)
+    for mode, names in (("file", list(PLAIN_READS)), ("service", list(PLAIN))):
+        if all(f"{name}.{mode}" in options.jobs for name in names):
+            compare(f"geometric_mean.{mode}", "cpu", Job("geometric_mean.duckdb", "DuckDB"),
+                    functools.partial(mean, names))
 
 
 def main() -> None:

@@ -67,8 +67,6 @@ PLAIN = {
     "lanes": plain("lanes", RUNNING_SUMS)._replace(share=0.3, keys=("shop",)),
     "tuned": plain("tuned", f"SELECT {SHOP_WINDOW}, sum(cents) FROM '{{}}' GROUP BY ALL")._replace(result="windows")}
 PLAIN_READS = {name: program for name, program in PLAIN.items() if name != "protobuf"}  # files hold no Protobuf
-# The programs of the geometric mean. The others repeat the window, or do work that a query does not.
-IN_MEAN = ("words", "map", "window", "keyed", "table-join", "stream-join", "foreign-key")
 
 EXAMPLES = {"window-json": Program("temperatures", ("rows.jsonl",), WINDOW),
             "window-csv": Program("temperatures", ("rows.csv",), WINDOW),

@@ -32,17 +32,24 @@ class BenchOrdinary(unittest.TestCase):
         """Also checks that the run reports the recorded metrics. Returns its rows by metric."""
         run, *recorded = (ROOT / f"bench/results/{name}.jsonl").read_text().splitlines()
         settings = re.findall(r"--latency-config \S+", json.loads(run)["command"])
-        done = bench(BIN, *arguments, *" ".join(settings).split(), "--baseline-dir", BIN, "-o", "json")
+        done = bench(BIN, *arguments, *" ".join(settings).split(), "-o", "json")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertCountEqual(metrics(done.stdout.splitlines()), set(metrics(recorded)))
         return {row["metric"]: row for row in map(json.loads, done.stdout.splitlines())}
 
     def test_the_plain_jobs_report_the_recorded_metrics_and_their_means(self):
         rows = self.run_like_recording("ordinary", "--latency-seconds", "1")
+        for mode, count in (("file", 9), ("service", 10)):
+            mean = rows.pop(f"geometric_mean.{mode}.cpu")["ratio"]
+            ratios = [row["ratio"] for metric, row in rows.items() if metric.endswith(f".{mode}.cpu")]
+            self.assertEqual(len(ratios), count)
+            self.assertAlmostEqual(mean / math.prod(ratios) ** (1 / count), 1, 1)
+
+    def test_another_build_is_compared(self) -> None:
+        done = bench(BIN, "map.*", "--baseline-dir", BIN, "-o", "json")
+        self.assertEqual(done.returncode, 0, done.stderr)
         for mode in ("file", "service"):
-            ratios = [rows[f"{job}.{mode}.cpu"]["ratio"]
-                      for job in ("words", "map", "window", "keyed", "table-join", "stream-join", "foreign-key")]
-            self.assertAlmostEqual(rows[f"geometric_mean.{mode}.cpu"]["ratio"] / math.prod(ratios) ** (1 / 7), 1, 1)
+            self.assertIn((f"map.{mode}.against_earlier.cpu", "s", False), metrics(done.stdout.splitlines()))
 
     def test_the_special_jobs_report_the_recorded_metrics(self):
         self.run_like_recording("ordinary.special", "special", "--store-partitions", "2")
