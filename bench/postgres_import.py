@@ -100,8 +100,7 @@ class Bench:
             self.server.sql(f"CREATE DATABASE {database}")
         psql = [f"{self.server.programs}/psql", "-XqAt"]
         preparation = (ROOT / "docs/guide/postgres.md").read_text().split("```sql")[1].split("```")[0]
-        measure(self.server, *psql, "shop", "-c", preparation, "-c",  # release 0.5 needs the rest
-                "ALTER TABLE orders REPLICA IDENTITY FULL; ALTER TABLE customers REPLICA IDENTITY FULL")
+        measure(self.server, *psql, "shop", "-c", preparation)
         command = [f"{self.options.programs}/revenue", "--data", f"{self.folder}/revenue", "--quiet"]
         measure(self.server, *command, "--until-end")
         with subprocess.Popen(command, env=self.server.environment) as program:
@@ -134,8 +133,8 @@ class Bench:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/bench import", description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="alternating runs, of which the median is reported")
-    parser.add_argument("--small", action="store_true", help="omit the tenfold sizes and the latency")
-    parser.add_argument("--revenue", action="store_true", help="measure only the latency and the throughput")
+    parser.add_argument("--small", action="store_true", help="omit the tenfold sizes")
+    parser.add_argument("--revenue", action="store_true", help="measure the guide's program instead")
     parser.add_argument("--programs", default=str(ROOT / "build/bin"), help="the folder of weir and revenue")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
@@ -153,7 +152,6 @@ def main() -> None:
             if not options.small:
                 bench.large_transaction()
                 bench.copy("large_copy")
-                bench.latency()
     finally:
         server.close()
 

@@ -220,7 +220,9 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--warm-up", type=float, default=120, help="seconds of load on Kafka before them")
     parser.add_argument("--partitions", type=int, default=50_000, help="for the handover; a multiple of 1,000")
     parser.add_argument("--controller-partitions", type=int, default=100_000, help="a multiple of 1,000")
-    parser.add_argument("--only-controller", action="store_true", help="measure only the controller's start")
+    only = parser.add_mutually_exclusive_group()
+    only.add_argument("--only-controller", action="store_true", help="measure only the controller's start")
+    only.add_argument("--only-comparison", action="store_true", help="omit the controller's start and the handover")
     parser.add_argument("--without-kafka", action="store_true", help="measure Weir alone")
     parser.add_argument("--folder", help="put the data on this disk")
     parser.add_argument("--program", default=str(server.ROOT / "build/bin/weir"), help="the weir tool")
@@ -236,8 +238,9 @@ def main() -> None:
     report = functools.partial(server.report, options.output, "replication")
     baseline: dict[str, float] = {}
     with tempfile.TemporaryDirectory(prefix="weir-bench-", dir=options.folder) as folder:
-        for metric, value in controller(Path(folder, "controller"), options):
-            report(metric, value, None)
+        if not options.only_comparison:
+            for metric, value in controller(Path(folder, "controller"), options):
+                report(metric, value, None)
         if options.only_controller:
             return
         if not options.without_kafka:
@@ -252,7 +255,8 @@ def main() -> None:
         with Nodes(folder, options.program) as nodes:
             for metric, value in measure(nodes, server.WEIR_TOPICS, options.seconds, options.seconds):
                 report(metric, value, baseline.get(metric))
-        report("handover", handover(Path(folder, "handover"), options), None)
+        if not options.only_comparison:
+            report("handover", handover(Path(folder, "handover"), options), None)
 
 
 if __name__ == "__main__":
