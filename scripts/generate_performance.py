@@ -2,7 +2,7 @@
 """Writes the tables of docs/performance.md, its chart and the README's figures from the results in bench/results.
 
     generate_performance.py [--check]
-    generate_performance.py --record [JOB]...     first measures these jobs, or all, which takes about an hour
+    generate_performance.py --record [JOB]...     first measures these jobs, or all, which takes over half an hour
 """
 
 import datetime
@@ -12,6 +12,7 @@ import os
 import platform
 import re
 import shlex
+import statistics
 import subprocess
 import sys
 import textwrap
@@ -23,9 +24,12 @@ from xml.sax.saxutils import escape
 from generated_page import ROOT, argument_parser, write_or_check
 
 RESULTS = ROOT / "bench/results"
-# The arguments of scripts/bench after each job's name, up to its dot. Jobs with many files are last, because ext4
-# creates files slowly for minutes after it has deleted many.
+# The arguments of scripts/bench after each job's name, up to its dot. The jobs of the headlines are first. Jobs with
+# many files are last, because ext4 creates files slowly for minutes after it has deleted many.
 JOBS = {
+    "ordinary": "--latency-config weir.commit.early=immediately",
+    "nexmark": "--one-thread",
+    "kafka-streams": "",
     "word-count": "--case 20k.fsync,1M.fsync,1M.fsync.exactly_once --records 10000000 --alone --no-instructions",
     "windows": "--case tumbling.1k,tumbling.1M,hopping-per-result.1M --alone --no-instructions",
     "join": "--case stream-table.1M,stream-table.cold --no-instructions",
@@ -39,55 +43,42 @@ JOBS = {
     "durable": "--case 1p.1,1p.64,256p.64",
     "json": "--alone",
     "avro": "--alone",
-    "nexmark": "--one-thread",
-    "second-thread": "",
-    "ordinary": "--baseline-dir ../weir-0.6/build/bin --latency-config weir.commit.early=immediately",
-    "ordinary.special": "special --baseline-dir ../weir-0.6/build/bin",
-    "ordinary.parquet": "parquet --rounds 5",
-    "large-state": "--flink-share 0.125",
-    "kafka-streams": "",
+    "ordinary.parquet": "parquet",
     "kafka-latency": "",
-    "kafka-traffic": "--baseline-dir ../weir-0.6/build/bin",
     "server": "",
     "share": "--records 2000000",
+    "replication": "--only-comparison",
     "tiering": "--only replay --mebibytes 1024",
     "backup": "--mebibytes 512",
-    "growth": "--keys 2000000 --backlog 1000000",
     "import": "",
     "export": "--mode upsert --records 200000",
-    "replication": "",
-    "console": "--events 3000000 --queries q1 --loads 1",
+    "ordinary.special": "special --rounds 2",
     "partitions": "",
 }
-QUERIES = [f"q{number}" for number in range(23)]
-PIPELINES = {"word-count": "word count", "word-count.pre_aggregate": "word count with `pre_aggregate()`",
-             "window": "tumbling count", "join": "stream-table join"}
-# The label of each plain job of `scripts/bench ordinary`, and its targets for the CPU time against version 0.6, on a
-# file and as a service.
-PLAIN_JOBS = {"words": ("the README's word count", "0.8", "0.6"), "map": ("map", "0.3", "1.0"),
-              "window": ("filter and window", "0.6", "0.45"), "protobuf": ("the same on Protobuf", "", "0.4"),
-              "keyed": ("keyed function", "0.6", "0.6"), "table-join": ("stream-table join", "0.4", "0.6"),
-              "stream-join": ("stream-stream join", "0.4", "0.7"), "foreign-key": ("foreign-key join", "0.75", "1.0"),
-              "lanes": ("lanes", "0.5", "0.5"), "tuned": ("window with `Columns` and no filter", "1.05", "1.05")}
-PLAIN_READS = {f"{job}.file": label for job, (label, target, _) in PLAIN_JOBS.items() if target}
+QUERIES = [*(f"q{number}" for number in range(23)), "counts", "counts-nlohmann"]
+# Both libraries run the same program for these.
+PIPELINES = {"word-count": "word count", "window": "tumbling count", "join": "stream-table join"}
+PLAIN_JOBS = {"words": "word count", "map": "map", "window": "filter and window",
+              "protobuf": "filter and window on Protobuf", "keyed": "keyed function", "table-join": "stream-table join",
+              "stream-join": "stream-stream join", "foreign-key": "foreign-key join", "lanes": "lanes",
+              "tuned": "window with `Columns`"}
+PLAIN_READS = {f"{job}.file": label for job, label in PLAIN_JOBS.items() if job != "protobuf"}  # files hold no Protobuf
+PLAIN_SERVICES = {f"{job}.service": label for job, label in PLAIN_JOBS.items()}
 SPECIAL_READS = {"window-json": "hourly window on JSON Lines", "window-csv": "the same on CSV",
                  "rises": "keyed function that depends on order", "bars": "price bars",
                  "hopping": "hopping sum, an hour by the minute", "sliding": "sliding sum of ten minutes",
                  "vector": "`aggregate` into a vector", "large-count": "count beyond a budget of 32 MiB"}
-TOPIC_JOBS = {"topic": "the hourly window on a stored topic", "columns-64": "the same with `Columns` on 64 partitions"}
-# These have a baseline of their own.
-FILE_JOBS = {"threads": ("the window with `--threads 8`", "1.15"),
-             **{f"{job}.shuffled": (f"{SPECIAL_READS[job]}, shuffled", "2.0") for job in ("window-json", "rises")},
-             "rolling-1000": ("`rolling` with a frame of 1,000 records", "1.5"),
-             "book-650": ("an order book with 650 levels", "2.0"),
-             "durable-words": ("`word_count FILE`, which is durable", "1.5"),
-             "topic-64": ("`temperatures` on 64 partitions", "1.2"),
-             "produce-csv": ("`weir produce` of CSV", "3.0"),
-             "produce-keyed": ("`weir produce` with key and time fields on 64 partitions", "2.5"),
-             "first-start": ("first start with many store partitions, for each", "1.5")}
-# The comparisons whose pipelines run with the default processing.guarantee, and the output that each default gives.
-DEFAULT_GUARANTEE_JOBS = {"nexmark", "second-thread", "ordinary", "ordinary.special", "large-state", "kafka-streams"}
-OUTPUTS = {"at_least_once": "at-least-once output", "auto": "exactly-once output"}
+TOPIC_JOBS = {"topic": "the hourly window on a stored topic", "columns-64": "the same with `Columns` on 64 partitions",
+              "durable-words": "`word_count FILE`, which is durable"}
+# These are compared with another run of Weir.
+VARIANT_JOBS = {"threads": "the window with `--threads 8`",
+                **{f"{job}.shuffled": f"{SPECIAL_READS[job]}, shuffled" for job in ("window-json", "rises")},
+                "rolling-1000": "`rolling` with a frame of 1,000 records",
+                "book-650": "an order book with 650 levels",
+                "topic-64": "`temperatures` on 64 partitions",
+                "produce-csv": "`weir produce` of CSV",
+                "produce-keyed": "`weir produce` with key and time fields on 64 partitions",
+                "first-start": "first start with many store partitions, for each"}
 SECONDS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
 
@@ -105,26 +96,71 @@ class Figure(NamedTuple):
     def value(self) -> float:
         return float(self.row()["value"])
 
+    def unit(self) -> str:
+        return str(self.row()["unit"])
+
+    def against(self) -> str:
+        return str(self.row()["against"])
+
     def __str__(self) -> str:
-        unit = self.row()["unit"]
-        if scale := SECONDS.get(unit.partition("/")[0]):
-            seconds = float(f"{self.value() * scale:.3g}")
-            unit = next((name for name, size in SECONDS.items() if seconds >= size), "ns")
-            return f"{rounded(seconds / SECONDS[unit])} {unit}"
-        return f"{rounded(self.value())} {unit}"
+        return with_unit(self.value(), self.unit())
+
+
+class Mean(NamedTuple):
+    """The geometric mean of figures in the same unit."""
+
+    figures: list["Figure | Mean"]
+
+    def value(self) -> float:
+        return statistics.geometric_mean(figure.value() for figure in self.figures)
+
+    def unit(self) -> str:
+        return self.figures[0].unit()
+
+    def __str__(self) -> str:
+        return with_unit(self.value(), self.unit())
 
 
 class Pair(NamedTuple):
     """Two figures of one run, in the same unit."""
 
-    weir: Figure
-    other: Figure
+    weir: Figure | Mean
+    other: Figure | Mean
 
     def ratio(self) -> float:
         return self.weir.value() / self.other.value()
 
     def cells(self, digits: int = 2) -> list[str]:
         return [str(self.weir), str(self.other), rounded(self.ratio(), digits)]
+
+
+class Comparison(NamedTuple):
+    """All jobs of a headline, by their labels."""
+
+    peer: str
+    jobs: dict[str, Pair]
+
+    def mean(self) -> Pair:
+        pairs = self.jobs.values()
+        return Pair(Mean([pair.weir for pair in pairs]), Mean([pair.other for pair in pairs]))
+
+    def worst(self) -> str:
+        return max(self.jobs, key=lambda label: self.jobs[label].ratio())
+
+    def rows(self, worst: str) -> dict[str, Pair]:
+        return {f"**geometric mean of all {len(self.jobs)}**": self.mean(), f"**worst: {worst}**": self.jobs[worst],
+                **self.jobs}
+
+    def worst_share(self) -> str:
+        return f"{self.jobs[self.worst()].ratio():.0%} ({self.worst()})"
+
+
+def with_unit(value: float, unit: str) -> str:
+    if scale := SECONDS.get(unit.partition("/")[0]):
+        seconds = float(f"{value * scale:.3g}")
+        unit = next((name for name, size in SECONDS.items() if seconds >= size), "ns")
+        return f"{rounded(seconds / SECONDS[unit])} {unit}"
+    return f"{rounded(value)} {unit}"
 
 
 def rounded(value: float, digits: int = 3) -> str:
@@ -147,24 +183,26 @@ def machine() -> str:
     return f"{len(os.sched_getaffinity(0))} cores of {model[1] if model else platform.machine()}, {system}"
 
 
-def stated(name: str, pattern: str) -> str:
-    found = re.search(pattern, (ROOT / name).read_text("utf-8"))
+def stated(path: Path, pattern: str) -> str:
+    found = re.search(pattern, path.read_text("utf-8"))
     if not found:
-        sys.exit(f"{name} has no match for {pattern}; correct the pattern in scripts/generate_performance.py")
+        sys.exit(f"{path.relative_to(ROOT)} has no match for {pattern}; correct the pattern in "
+                 "scripts/generate_performance.py")
     return found[1]
 
 
-def product() -> dict[str, str]:
-    """Results outlive the release and the defaults with which they were measured."""
-    return {"release": stated("CMakeLists.txt", r"project\(weir VERSION (\d+\.\d+)"),
-            "default_guarantee": stated("docs/reference/settings.md", r"\| `processing.guarantee` \| `(\w+)`")}
+def compiler() -> str:
+    """Reads the build that scripts/bench has configured. Each version of CMake has a folder of its own there."""
+    path = max(ROOT.glob("build/CMakeFiles/*/CMakeCXXCompiler.cmake"), key=os.path.getmtime)
+    name, version = (stated(path, rf'set\(CMAKE_CXX_COMPILER_{field} "(.+)"\)') for field in ("ID", "VERSION"))
+    return f"{'GCC' if name == 'GNU' else name} {version}"
 
 
 def record(job: str) -> bool:
     """A failed run leaves the job's previous results in place."""
     command = f"scripts/bench {job.partition('.')[0]} {JOBS[job]}".strip()
     print(command, file=sys.stderr)
-    measured = product()
+    version = stated(ROOT / "CMakeLists.txt", r"project\(weir VERSION ([\d.]+)")
     start = time.monotonic()
     done = subprocess.run([*shlex.split(command), "-o", "json"], cwd=ROOT, stdout=subprocess.PIPE, text=True,
                           check=False)
@@ -173,36 +211,60 @@ def record(job: str) -> bool:
         print(f"{done.stdout}{job} failed with exit code {done.returncode} after {len(rows)} figures", file=sys.stderr)
         return False
     run = {"command": command, "date": datetime.datetime.now(datetime.UTC).date().isoformat(), "machine": machine(),
-           "seconds": round(time.monotonic() - start), **measured}
+           "compiler": compiler(), "version": version, "seconds": round(time.monotonic() - start)}
     RESULTS.mkdir(exist_ok=True)
     (RESULTS / f"{job}.jsonl").write_text("\n".join([json.dumps(run), *rows, ""]), "utf-8")
     return True
 
 
-def flink(query: str, name: str = "cpu") -> Pair:
-    return Pair(Figure("nexmark", f"{query}.{name}"), Figure("nexmark", f"{query.partition('-')[0]}.flink.{name}"))
+def setup() -> str:
+    """The page states one version, compiler and machine, so all results must have them."""
+    jobs: dict[str, list[str]] = {}
+    for job in JOBS:
+        version, built_by, host = (results(job)[0].get(key, "(unknown)") for key in ("version", "compiler", "machine"))
+        jobs.setdefault(f"Weir {version}, built by {built_by} with the `release` preset, on {host}", []).append(job)
+    if len(jobs) > 1:
+        sys.exit("bench/results mixes versions, compilers or machines; record the outdated jobs again with "
+                 "scripts/generate_performance.py --record JOB...\n"
+                 + "\n".join(f"  {described}: {' '.join(names)}" for described, names in jobs.items()))
+    return wrapped(f"All figures are of {next(iter(jobs))}.")
 
 
-def streams(pipeline: str, name: str = "cpu") -> Pair:
-    return Pair(Figure("kafka-streams", f"{pipeline}.{name}"),
-                Figure("kafka-streams", f"{pipeline.partition('.')[0]}.kafka_streams.{name}"))
+def flink(name: str = "cpu") -> Comparison:
+    return Comparison(Figure("nexmark", "q0.cpu").against(), {
+        query: Pair(Figure("nexmark", f"{query}.{name}"), Figure("nexmark", f"{query.partition('-')[0]}.flink.{name}"))
+        for query in QUERIES})
+
+
+def pipeline(case: str, name: str) -> Pair:
+    return Pair(Figure("kafka-streams", f"{case}.{name}"),
+                Figure("kafka-streams", f"{case.partition('.')[0]}.kafka_streams.{name}"))
+
+
+def streams(name: str = "cpu") -> Comparison:
+    return Comparison(Figure("kafka-streams", "join.cpu").against(),
+                      {label: pipeline(case, name) for case, label in PIPELINES.items()})
+
+
+def with_baseline(job: str, case: str, name: str = "cpu") -> Pair:
+    return Pair(Figure(job, f"{case}.{name}"), Figure(job, f"{case}.baseline.{name}"))
+
+
+def duckdb(cases: dict[str, str]) -> Comparison:
+    return Comparison(Figure("ordinary", "map.file.cpu").against(),
+                      {label: with_baseline("ordinary", case) for case, label in cases.items()})
 
 
 def kafka(job: str, metric: str) -> Pair:
     return Pair(Figure(job, metric), Figure(job, f"kafka.{metric}"))
 
 
-def release_of(job: str) -> str:
-    return f"Weir {results(job)[0]['release']}"
-
-
-def conditions_of(job: str) -> str:
-    output = OUTPUTS[results(job)[0]["default_guarantee"]]
-    return f"{release_of(job)}, {output}" if job in DEFAULT_GUARANTEE_JOBS else release_of(job)
+def wrapped(text: str, indent: str = "") -> str:
+    return textwrap.fill(text, 120, subsequent_indent=indent, break_on_hyphens=False)
 
 
 def command_of(job: str) -> str:
-    return f"`{results(job)[0]['command']}` ({conditions_of(job)})"
+    return f"`{results(job)[0]['command']}`"
 
 
 def table(heads: list[str], rows: list[list[str]], job: str | None = None) -> str:
@@ -211,17 +273,19 @@ def table(heads: list[str], rows: list[list[str]], job: str | None = None) -> st
     text = "\n".join(f"| {' | '.join(cells)} |" for cells in [heads, rule, *rows])
     if not job:
         return text
-    return f"{text}\n\n" + textwrap.fill(f"Command: {command_of(job)}", 120, break_on_hyphens=False)
+    return f"{text}\n\n" + wrapped(f"Command: {command_of(job)}")
 
 
-def cpu_and_memory(job: str, first_head: str, rows: dict[str, tuple[Pair, Pair]]) -> str:
-    peer = next(iter(rows.values()))[0].weir.row()["against"]
-    return table([first_head, "CPU per record: Weir", peer, "ratio", "peak memory: Weir", peer, "ratio"],
-                 [[label, *cpu.cells(), *memory.cells()] for label, (cpu, memory) in rows.items()], job)
+def cpu_and_memory(job: str, first_head: str, cpu: Comparison, memory: Comparison, *more: list[str]) -> str:
+    """The worst job is that with the highest CPU ratio. The rows of `more` are not part of the mean."""
+    peaks = memory.rows(cpu.worst())
+    rows = [[label, *pair.cells(), *peaks[label].cells()] for label, pair in cpu.rows(cpu.worst()).items()]
+    return table([first_head, "CPU per record: Weir", cpu.peer, "ratio", "peak memory: Weir", cpu.peer, "ratio"],
+                 [*rows, *more], job)
 
 
 def against_kafka(job: str, rows: dict[str, str]) -> str:
-    peer = Figure(job, next(iter(rows))).row()["against"]
+    peer = Figure(job, next(iter(rows))).against()
     return table(["", "Weir", peer, "ratio"],
                  [[label, *kafka(job, metric).cells()] for metric, label in rows.items()], job)
 
@@ -247,111 +311,56 @@ def kafka_latency() -> str:
     return table(["", "median", "ratio", "p99"], rows, "kafka-latency")
 
 
-def kafka_traffic() -> str:
-    job = "kafka-traffic"
-    rows = {f"{instances}: {label}": f"{case}.{metric}" for case, instances in (("1", "one instance"), ("6", "six"))
-            for metric, label in (("requests", "requests"), ("bytes", "bytes"), ("median_latency", "median latency"))}
-    rows["two: CPU time for a million orders at once"] = "backlog.cpu"
-    return table(["", "Weir", "against Weir 0.6"],
-                 [[label, str(Figure(job, metric)), ratio_of(job, metric)] for label, metric in rows.items()], job)
-
-
-def large_state() -> str:
-    figure = functools.partial(Figure, "large-state")
-    heads = ["workload", "memory without a budget", "with it", "in a restore", "CPU per record: Weir",
-             figure("count.cpu").row()["against"], "ratio"]
-    return table(heads, [
-        [name, *(str(figure(f"{name}.{metric}")) for metric in ("unbounded.peak_rss", "peak_rss", "restore.peak_rss")),
-         *Pair(figure(f"{name}.cpu"), figure(f"{name}.flink.cpu")).cells()]
-        for name in ("count", "join", "q16", "q18")], "large-state")
-
-
-def second_thread() -> str:
-    gains = {name: Figure("second-thread", f"{name}.rate") for name in ["geometric_mean", *QUERIES]}
-    worst, *_, best = sorted(QUERIES, key=lambda query: gains[query].row()["ratio"])
-    labels = {"geometric_mean": "geometric mean of q0 to q22", best: f"best query ({best})",
-              worst: f"worst query ({worst})"}
-    return table(["", "with two threads", "gain"],
-                 [[label, str(gains[name]), rounded(gains[name].row()["ratio"], 2)] for name, label in labels.items()],
-                 "second-thread")
-
-
-def ratio_of(job: str, metric: str) -> str:
-    return rounded(Figure(job, metric).row()["ratio"], 2)
-
-
-def against_peers(job: str, name: str) -> list[str]:
-    return [str(Figure(job, f"{name}.cpu")), ratio_of(job, f"{name}.cpu"), ratio_of(job, f"{name}.against_earlier.cpu")]
-
-
 def ordinary() -> dict[str, str]:
     figure = functools.partial(Figure, "ordinary")
     tables = {}
-    for column, (mode, head) in enumerate((("file", "on a file"), ("service", "as a service"))):
-        rows = [[label, *against_peers("ordinary", f"{job}.{mode}"), targets[column]]
-                for job, (label, *targets) in PLAIN_JOBS.items() if targets[column]]
-        rows.append(["**geometric mean of seven**", *against_peers("ordinary", f"geometric_mean.{mode}"), ""])
-        tables[f"ordinary-{mode}"] = table([head, "CPU time", "against DuckDB", "against Weir 0.6", "its target"], rows,
-                                           "ordinary")
-    runs = {"latency.earlier": "Weir 0.6", "latency": "default settings"}
+    for mode, head, cases in (("file", "on a file", PLAIN_READS), ("service", "as a service", PLAIN_SERVICES)):
+        cpu = duckdb(cases)
+        rows = [[label, *pair.cells()] for label, pair in cpu.rows(cpu.worst()).items()]
+        tables[f"ordinary-{mode}"] = table([head, "CPU time: Weir", cpu.peer, "ratio"], rows, "ordinary")
+    runs = {"latency": "default settings"}
     if setting := re.search(r"--latency-config (\S+)", results("ordinary")[0]["command"]):
         runs["latency.configured"] = f"`{setting[1]}`"
     return tables | {"ordinary-latency": table(["", "median", "CPU under this load", "CPU without input"], [
         [label, str(figure(f"{run}.p50")),
-         *(f"{figure(f'{run}.{name}_cores').value():.2%}" for name in ("loaded", "idle"))]
+         *(f"{figure(f'{run}.{name}_cores').value():.1%}" for name in ("loaded", "idle"))]
         for run, label in runs.items()], "ordinary")}
 
 
 def special() -> dict[str, str]:
-    name = "ordinary.special"
-    figure = functools.partial(Figure, name)
-    jobs = [[label, str(figure(f"{job}.cpu")), figure(f"{job}.cpu").row()["against"],
-             str(figure(f"{job}.baseline.cpu")), ratio_of(name, f"{job}.cpu"), target]
-            for job, (label, target) in FILE_JOBS.items()]
-    releases = [[label, *against_peers(name, job)] for job, label in (SPECIAL_READS | TOPIC_JOBS).items()]
-    reads = [[label, ratio_of(name, f"{job}.budget.cpu"), str(figure(f"{job}.budget.peak_rss"))]
-             for job, label in (PLAIN_READS | SPECIAL_READS).items()]
-    return {"special": table(["", "CPU time", "against DuckDB", "against Weir 0.6"],
-                             [*releases, ["target", "", "", "1.05"]], name),
-            "special-other": table(["", "CPU time", "baseline", "its CPU time", "ratio", "target"], jobs, name),
-            "special-scaling": table(["`--read`", "CPU against a tenth of the input", "peak memory"],
-                                     [*reads, ["target", "11", ""]], name)}
+    job = "ordinary.special"
+    figure = functools.partial(Figure, job)
+    queries = [[label, *with_baseline(job, case).cells()] for case, label in (SPECIAL_READS | TOPIC_JOBS).items()]
+    variants = [[f"{label}, against {figure(f'{case}.cpu').against()}", *with_baseline(job, case).cells()]
+                for case, label in VARIANT_JOBS.items()]
+    reads = [[label, rounded(with_baseline(job, f"{case}.budget").ratio(), 2), str(figure(f"{case}.budget.peak_rss"))]
+             for case, label in (PLAIN_READS | SPECIAL_READS | {"large-count": "count of many keys"}).items()]
+    return {"special": table(["", "CPU time: Weir", figure("topic.cpu").against(), "ratio"], queries, job),
+            "special-other": table(["", "CPU time", "baseline", "ratio"], variants, job),
+            "special-scaling": table(["`--read`", "CPU against a tenth of the input", "peak memory"], reads, job)}
 
 
-def parquet() -> str:
-    figure = functools.partial(Figure, "ordinary.parquet")
-    rows = {"CPU time, against the same rows as JSON Lines": ("parquet-bars", "cpu"),
-            "CPU time, against DuckDB on the same file": ("parquet-bars.query", "cpu"),
-            "CPU time of ten times the rows": ("parquet-bars.budget", "cpu"),
-            "peak memory of ten times the rows": ("parquet-bars.budget", "peak_rss")}
-    return table(["", "`price_bars`", "baseline", "ratio"],
-                 [[label, *Pair(figure(f"{job}.{metric}"), figure(f"{job}.baseline.{metric}")).cells()]
-                  for label, (job, metric) in rows.items()], "ordinary.parquet")
-
-
-def replay() -> str:
-    figure = functools.partial(Figure, "ordinary.special")
-    rows = {"CPU time, against a durable run": ("replay", "cpu", "0.6"),
-            "CPU time, against a tenth of the history": ("replay.budget", "cpu", "11"),
-            "peak memory, against a tenth of the history": ("replay.budget", "peak_rss", "")}
-    return table(["", "`--replay`", "baseline", "ratio", "target"],
-                 [[label, *Pair(figure(f"{job}.{metric}"), figure(f"{job}.baseline.{metric}")).cells(), target]
-                  for label, (job, metric, target) in rows.items()], "ordinary.special")
+def against_baselines(job: str, head: str, rows: dict[str, tuple[str, str]]) -> str:
+    return table(["", head, "baseline", "ratio"],
+                 [[label, *with_baseline(job, case, name).cells()] for label, (case, name) in rows.items()], job)
 
 
 def comparisons() -> dict[str, str]:
-    queries = {"**geometric mean of q0 to q22**": "geometric_mean"} | {name: name for name in QUERIES} | {
-        "`counts`": "counts", "`counts-nlohmann`": "counts-nlohmann"}
+    pre_aggregated = [cell for name in ("cpu", "peak_rss")
+                      for cell in pipeline("word-count.pre_aggregate", name).cells()]
     return ordinary() | special() | {
-        "flink": cpu_and_memory("nexmark", "query", {
-            label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
-        "parquet": parquet(),
-        "replay": replay(),
-        "kafka-traffic": kafka_traffic(),
-        "large-state": large_state(),
-        "second-thread": second_thread(),
-        "kafka-streams": cpu_and_memory("kafka-streams", "pipeline", {
-            label: (streams(name), streams(name, "peak_rss")) for name, label in PIPELINES.items()}),
+        "flink": cpu_and_memory("nexmark", "query", flink(), flink("peak_rss")),
+        "parquet": against_baselines("ordinary.parquet", "`price_bars`", {
+            "CPU time, against the same rows as JSON Lines": ("parquet-bars", "cpu"),
+            "CPU time, against DuckDB on the same file": ("parquet-bars.query", "cpu"),
+            "CPU time of ten times the rows": ("parquet-bars.budget", "cpu"),
+            "peak memory of ten times the rows": ("parquet-bars.budget", "peak_rss")}),
+        "replay": against_baselines("ordinary.special", "`--replay`", {
+            "CPU time, against a durable run": ("replay", "cpu"),
+            "CPU time, against a tenth of the history": ("replay.budget", "cpu"),
+            "peak memory, against a tenth of the history": ("replay.budget", "peak_rss")}),
+        "kafka-streams": cpu_and_memory("kafka-streams", "pipeline", streams(), streams("peak_rss"),
+                                        ["word count with `pre_aggregate()`, not in the mean", *pre_aggregated]),
         "kafka-latency": kafka_latency(),
         "server": against_kafka("server", {
             "start": "start to first response", "idle_rss": "idle memory", "peak_rss": "peak memory",
@@ -375,16 +384,12 @@ def comparisons() -> dict[str, str]:
 
 def own_costs() -> dict[str, str]:
     return {
-        "controller": costs([
-            ("replication", "controller.start", "start of all nodes to the first metadata change, 100,000 partitions"),
-            ("replication", "controller.crash", "`kill -9` of the controller to the next change, 100,000 partitions"),
-            ("replication", "handover", "SIGTERM to exit of one node, 50,000 partitions of two replicas")]),
         "cpu": costs([
             ("append", "fsync.weir.cpu", "append a record of 116 bytes in a batch"),
             ("replay", "files.weir.cpu", "read, verify and decode it"),
             ("word-count", "20k.fsync.weir.cpu", "count a word, of 20,000 distinct ones, with `at_least_once`"),
             ("word-count", "1M.fsync.weir.cpu", "the same of 1,000,000"),
-            ("word-count", "1M.fsync.exactly_once.weir.cpu", "the same exactly once"),
+            ("word-count", "1M.fsync.exactly_once.weir.cpu", "the same exactly once, the default"),
             ("windows", "tumbling.1k.weir.cpu", "count in tumbling windows, 1,000 keys"),
             ("windows", "tumbling.1M.weir.cpu", "the same with 1,000,000 keys"),
             ("windows", "hopping-per-result.1M.weir.cpu_per_result", "the same in hopping windows, for each result"),
@@ -400,7 +405,8 @@ def own_costs() -> dict[str, str]:
             ("transactions", "10_partitions.1_at_once.weir.latency_p50", "transaction over 10 partitions: median"),
             ("app-restart", "crash.10_percent.weir.first_output",
              "first output after a crash, with a tenth of 2,000,000 keys changed since the checkpoint"),
-            ("session-pool", "blocking.512.weir.rate", "512 handlers that block for 20 ms, on one partition"),
+            ("session-pool", "blocking.512.weir.rate",
+             "512 handlers that block for 20 ms, on one partition, at least once"),
             ("partitions", "10k.weir.memory", "memory of an idle partition")]),
         "durable": table(["appends in flight", "Weir", "`fdatasync` after each", "ratio"], [
             [label, *Pair(Figure("durable", f"{case}.weir.rate"), Figure("durable", f"{case}.fdatasync.rate")).cells()]
@@ -421,7 +427,6 @@ def own_costs() -> dict[str, str]:
             [f"`weir {name}`", *Pair(Figure("backup", f"{name}.throughput"),
                                      Figure("backup", "copy.throughput")).cells()]
             for name in ("backup", "restore")], "backup"),
-        "growth": growth(),
         "import": table(["", "`weir import`", "PostgreSQL's client", "ratio", "Weir's peak memory"], [
             *([label, *Pair(Figure("import", name), Figure("import", f"{name}.peer")).cells(),
                str(Figure("import", f"{name}.memory"))]
@@ -430,65 +435,28 @@ def own_costs() -> dict[str, str]:
             ["transaction of 2,000,000 rows", "", "", "", str(Figure("import", "transaction.memory"))]], "import"),
         "export": table(["", "`weir export`", "PostgreSQL alone", "ratio"], [
             ["upsert", *Pair(Figure("export", "upsert"), Figure("export", "upsert.copy")).cells()]], "export"),
-        "console": console(),
     }
 
 
-def growth() -> str:
-    rows = [[f"pause of a {who} {label}", *(str(Figure("growth", f"{place}.{size}.{who}_pause"))
-                                            for size in ("small", "large"))]
-            for place, label in (("directory", "in a directory"), ("cluster", "on three nodes"))
-            for who in ("producer", "key")]
-    rows.append(["CPU per record afterwards, against a topic created with 16",
-                 rounded(Figure("growth", "cpu").row()["ratio"]), ""])
-    return table(["", "1,000 keys", "2,000,000 keys"], rows, "growth")
-
-
-def console() -> str:
-    cpu = Pair(Figure("console", "q1.open.cpu"), Figure("console", "q1.closed.cpu"))
-    rows = [["CPU time of q1 without a console", str(cpu.other)],
-            ["the same with an open console", f"{cpu.weir} ({cpu.ratio() - 1:+.1%})"]]
-    for case, label in (("running", "in a running program"), ("stopped", "in `weir console`")):
-        screens = [Figure("console", f"{case}.overview")]
-        screens += [Figure("console", row["metric"]) for row in results("console")[1:]
-                    if row["metric"].startswith(f"{case}.")]
-        slowest = max(screens, key=Figure.value)
-        rows.append([f"slowest screen with 10,000 partitions, {label}: {slowest.metric.partition('.')[2]}",
-                     str(slowest)])
-    return table(["", "result"], rows, "console")
-
-
-def runs() -> str:
-    described = sorted({(results(job)[0]["date"], results(job)[0]["machine"]) for job in JOBS})
-    return "\n".join(f"- Measured on {date} with {name}." for date, name in described)
-
-
-def percent_range(ratios: list[float]) -> str:
-    return f"{100 * min(ratios):.0f} to {max(ratios):.0%}"
-
-
 def headlines() -> str:
-    same_plans = [streams(name).ratio() for name in PIPELINES if not name.endswith(".pre_aggregate")]
-    on_files, as_services = (Figure("ordinary", f"geometric_mean.{mode}.cpu").row()["ratio"]
-                             for mode in ("file", "service"))
-    ratios = [Figure("ordinary", f"{job}.{mode}.cpu").row()["ratio"] for job in PLAIN_JOBS
-              for mode in ("file", "service") if job not in ("protobuf", "lanes", "tuned")]
-    return (f"- **{flink('geometric_mean').ratio():.0%} of Apache Flink's CPU time** on the {len(QUERIES)} Nexmark "
-            "queries, in the geometric mean. Each engine has a\n  parallelism of one, and Weir's input is already "
-            f"partitioned ({conditions_of('nexmark')}).\n"
-            f"- **{percent_range(same_plans)} of Kafka Streams' CPU time** for a count, a window and a join with the "
-            f"same plans, on the same Kafka\n  broker ({conditions_of('kafka-streams')}).\n"
-            f"- **{on_files:.0%} of DuckDB's CPU time** for seven ordinary programs on files, and {as_services:.0%} as "
-            "durable services on 16\n  partitions, in the geometric mean. The programs range from "
-            f"{percent_range(ratios)} ({release_of('ordinary')}).")
+    queries, pipelines, files, services = flink(), streams(), duckdb(PLAIN_READS), duckdb(PLAIN_SERVICES)
+    return "\n".join(wrapped(f"- {line}", "  ") for line in (
+        f"**{queries.mean().ratio():.0%} of Apache Flink's CPU time** on Nexmark's 23 queries and two untuned counts, "
+        f"and at worst {queries.worst_share()}. Each engine has a parallelism of one, and Weir's input is already "
+        "partitioned.",
+        f"**{pipelines.mean().ratio():.0%} of Kafka Streams' CPU time** for the same count, window and join on the "
+        f"same Kafka broker, and at worst {pipelines.worst_share()}.",
+        f"**{files.mean().ratio():.0%} of DuckDB's CPU time** for {len(files.jobs)} ordinary programs on files, and at "
+        f"worst {files.worst_share()}. As {len(services.jobs)} durable services on 16 partitions, they take "
+        f"**{services.mean().ratio():.0%}**, and at worst {services.worst_share()}."))
 
 
 def chart_groups() -> dict[str, dict[str, Pair]]:
-    best, *_, worst = sorted(QUERIES, key=lambda query: flink(query).ratio())
+    groups = {"Apache Flink": flink(), "Kafka Streams": streams(), "DuckDB, on files": duckdb(PLAIN_READS),
+              "DuckDB, as services": duckdb(PLAIN_SERVICES)}
     return {
-        "Apache Flink": {"Nexmark, geometric mean": flink("geometric_mean"), f"best query ({best})": flink(best),
-                         f"worst query ({worst})": flink(worst)},
-        "Kafka Streams": {label.replace("`", ""): streams(name) for name, label in PIPELINES.items()},
+        **{peer: {f"geometric mean of all {len(cpu.jobs)}": cpu.mean(),
+                  f"worst: {cpu.worst()}".replace("`", ""): cpu.jobs[cpu.worst()]} for peer, cpu in groups.items()},
         "Kafka brokers": {"full batches, memory": kafka("server", "memory.batched.cpu"),
                           "full batches, fsync": kafka("server", "fsync.batched.cpu"),
                           "single records, fsync": kafka("server", "fsync.paced.cpu"),
@@ -499,23 +467,24 @@ def chart_groups() -> dict[str, dict[str, Pair]]:
 
 def chart() -> str:
     """The chart has its own background, because an image cannot know the theme of the page that shows it."""
-    title = "Weir's CPU time per record, as a share of the other system's (shorter is better)"
-    groups = chart_groups()
+    title = "Weir's CPU time as a share of the other system's (shorter is better)"
     left = 270
-    full = 420 / max(1, *(pair.ratio() for bars in groups.values() for pair in bars.values()))
     parts = [f'<text x="20" y="32" font-size="16" font-weight="bold">{title}</text>']
     y = 36
-    for peer, bars in groups.items():
+    for peer, bars in chart_groups().items():
+        full = 420 / max(1, *(pair.ratio() for pair in bars.values()))  # each group has its own scale
         y += 34
         parts.append(f'<text x="{left + full:.0f}" y="{y}" text-anchor="end" fill="#59636e">100%</text>')
-        parts.append(f'<text x="{left}" y="{y}" font-weight="bold">Against {peer}</text>')
+        parts.append(f'<text x="20" y="{y}" font-weight="bold">Against {peer}</text>')
         for label, pair in bars.items():
             y += 24
             width = full * pair.ratio()
+            label_at = left + (full if full - 48 < width < full else width) + 6  # clear of the mark at 100%
             parts += [f'<text x="{left - 10}" y="{y}" text-anchor="end">{escape(label)}</text>',
                       f'<rect x="{left}" y="{y - 14}" width="{full:.0f}" height="18" fill="#dde2e7"/>',
                       f'<rect x="{left}" y="{y - 14}" width="{width:.0f}" height="18" fill="#0969da"/>',
-                      f'<text x="{left + width + 6:.0f}" y="{y}">{pair.ratio():.0%}</text>']
+                      f'<path d="M{left + full:.0f} {y - 17}v24" stroke="#1f2328"/>',
+                      f'<text x="{label_at:.0f}" y="{y}">{pair.ratio():.0%}</text>']
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="750" height="{y + 24}" viewBox="0 0 750 {y + 24}" role="img" '
         'font-family="Helvetica, Arial, sans-serif" font-size="14" fill="#1f2328">', f"<title>{title}</title>",
@@ -545,7 +514,7 @@ def main() -> int:
         if failed := [job for job in options.record or JOBS if not record(job)]:
             sys.exit(f"the other jobs are recorded; see the errors above, and run --record {' '.join(failed)}")
     page, readme = ROOT / "docs/performance.md", ROOT / "README.md"
-    texts = {page: filled(page, {"runs": runs()} | comparisons() | own_costs()),
+    texts = {page: filled(page, {"setup": setup()} | comparisons() | own_costs()),
              readme: filled(readme, {"headlines": headlines()}), ROOT / "docs/images/performance.svg": chart()}
     return max(write_or_check(path, text, check=options.check) for path, text in texts.items())
 
