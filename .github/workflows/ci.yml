@@ -34,6 +34,7 @@ jobs:
         CCACHE_DIR: /var/cache/ccache
         CCACHE_MAXSIZE: 2G
         LANG: C.UTF-8
+        WEIR_WERROR: "ON"
     env:
       CACHE: ${{ matrix.name }}
       COMMAND: ${{ matrix.command }}
@@ -55,20 +56,26 @@ jobs:
         with:
           path: /var/cache/ccache
           key: ccache-${{ env.CACHE }}-${{ github.sha }}
-          restore-keys: ccache-${{ env.CACHE }}-
+          restore-keys: |
+            ccache-${{ env.CACHE }}-
+            ccache-default-
       - run: sh -ec "$COMMAND"
 
   full:
-    name: full ${{ matrix.part }}
+    name: ${{ matrix.preset }} --full ${{ matrix.part }}
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     strategy:
       fail-fast: false
       matrix:
         part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, alone]
+        preset: [release, asan, tsan]
+        exclude:
+          - {part: alone, preset: asan}
+          - {part: alone, preset: tsan}
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 360  # more than a build and a test's timeout, so that ctest reports a test that hangs
     container: *container
     env:
-      CACHE: ${{ matrix.part == 'alone' && 'alone' || 'full' }}
-      COMMAND: .ci/run setup; scripts/test --full ${{ matrix.part }}
+      CACHE: ${{ matrix.part == 'alone' && 'alone' || matrix.preset }}
+      COMMAND: .ci/run setup; scripts/test --preset ${{ matrix.preset }} --full ${{ matrix.part }}
     steps: *steps

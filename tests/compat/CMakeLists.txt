@@ -18,8 +18,11 @@ foreach(client ConfluentKafka KafkaPython DebianKafkaPython KafkaJs FranzGo)
 endforeach()
 
 # Each of these builds its release. The numbers in their names put them into different parts of scripts/test --full.
-foreach(minor RANGE 2 6)
-  weir_compat_test(rolling_upgrade.0.${minor} rolling_upgrade_test.RollingUpgradeFrom0${minor})
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS rolling_upgrade_test.py)
+file(STRINGS rolling_upgrade_test.py upgrades REGEX "^class RollingUpgradeFrom")
+foreach(line IN LISTS upgrades)
+  string(REGEX MATCH "RollingUpgradeFrom([0-9])([0-9]+)" class "${line}")
+  weir_compat_test(rolling_upgrade.${CMAKE_MATCH_1}.${CMAKE_MATCH_2} rolling_upgrade_test.${class})
 endforeach()
 
 # Every other NAME_test.py is the test compat.NAME.
