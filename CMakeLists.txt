@@ -6,7 +6,7 @@ set(WEIR_TEST_PARTS "" CACHE STRING "Which tests are built: parts or tiers (empt
 # Each part belongs to one tier. The presets of the same names build them, and CI runs both.
 set(weir_local_tier runtime log server cluster state operators components streams_cases apps crash scripts released
   readme)
-set(weir_release_tier backend compat simulation fuzz bench package)
+set(weir_release_tier backend compat simulation integration fuzz bench package)
 if(NOT WEIR_TEST_PARTS)
   set(WEIR_TEST_PARTS local_tier release_tier)
 endif()

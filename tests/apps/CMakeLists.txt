@@ -14,11 +14,11 @@ foreach(file IN LISTS files)
   endforeach()
 endforeach()
 list(REMOVE_DUPLICATES tests)
+list(REMOVE_ITEM tests ${weir_long_apps_tests})
 
 # These mostly wait for timeouts, so they run in virtual time (docs/internals/deployment_simulation.md).
-set(in_virtual_time follow_outage_test growth_test.Cluster hung_node_test progress_test remote_waits_test
-    session_order_test.Operations session_order_test.Turmoil timeouts_test timers_test.ClusterNode
-    timers_test.Connections timers_test.Replication timers_test.Slow)
+set(in_virtual_time follow_outage_test hung_node_test progress_test remote_waits_test session_order_test.Turmoil
+    timeouts_test timers_test.ClusterNode timers_test.Connections timers_test.Replication timers_test.Slow)
 list(JOIN in_virtual_time "|" in_virtual_time)
 
 foreach(test IN LISTS tests)

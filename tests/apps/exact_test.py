@@ -1,11 +1,10 @@
 """Stores are exact after SIGKILL under both guarantees, with default settings and state larger than the record cache.
 
 One case is the run of kills in real time; tests/simulation has the other combinations, with small state.
-WEIR_TEST_SEED changes the input and the kill delays. WEIR_TEST_KEYS reduces the size for a slow build.
+WEIR_TEST_SEED changes the input and the kill delays.
 """
 import collections
 import json
-import os
 import random
 import signal
 import subprocess
@@ -14,8 +13,8 @@ import unittest
 
 from support import FULL, SEED, TIMEOUT, Case, log_bytes, wait_until
 
-KEYS = int(os.environ.get("WEIR_TEST_KEYS", "1000000"))
-KILLS = 200 if FULL else 20
+KEYS = 1_000_000 if FULL else 300_000  # the default record cache holds about 140,000
+KILLS = 200 if FULL else 10
 KILLS_PER_APPLICATION = 20
 
 

@@ -52,11 +52,13 @@ class Case(unittest.TestCase):
 
 
 def wait_until(condition):
-    deadline = time.monotonic() + TIMEOUT
+    """A condition that takes long, such as one that runs a program, is checked less often."""
+    deadline = (began := time.monotonic()) + TIMEOUT
     while not condition():
         if time.monotonic() > deadline:
             raise AssertionError("the condition was never met")
-        time.sleep(0.005)
+        time.sleep(min(0.005 + 2 * (time.monotonic() - began), 0.25))
+        began = time.monotonic()
 
 
 def log_bytes(data, topic):

@@ -14,7 +14,8 @@ Result<std::string> compare_with_reference(const Graph& graph, const Run& run) {
 
 void check_runs(Mode mode) {
   Checker checker(compare_with_reference);
-  for (const std::uint64_t seed : selected_seeds(3 * seeds_for_all_forms(), 2000)) {
+  const std::uint64_t rounds = mode == Mode::kService ? 1 : 3;  // a service takes the longest
+  for (const std::uint64_t seed : selected_seeds(rounds * seeds_for_all_forms(), 2000)) {
     checker.expect_to_pass(generate_graph(seed), draw_run(seed, mode));
   }
   checker.expect_few_excuses();

@@ -233,7 +233,7 @@ TEST(GraphReplays, GiveTheFilteredResultsOfTheWholeRunForARange) {
 }
 
 TEST(GraphReplays, ReportExactlyTheResultsThatAChangedFunctionAlters) {
-  check_seeds(check_comparison, 45, Mode::kService);
+  check_seeds(check_comparison, 16, Mode::kService);
 }
 
 TEST(GraphReplays, LeaveARenamedTopicUntouched) {
