@@ -1,5 +1,5 @@
-# The Debian packages (docs/guide/install.md): the install component `programs` is weir, `examples` is
-# weir-examples, and `development` is libweir-dev.
+# The Debian packages (docs/guide/install.md): the install components `programs` and `service` are weir,
+# `examples` is weir-examples, and `development` is libweir-dev.
 
 # weir_package_file(COMPONENT SOURCE DESTINATION [install option...]): a file that only the package contains.
 function(weir_package_file component source destination)
@@ -41,7 +41,10 @@ if(TARGET weir_console)
 endif()
 
 if(WEIR_BUILD_APPS)
-  list(APPEND CPACK_COMPONENTS_ALL programs examples)
+  list(APPEND CPACK_COMPONENTS_ALL programs service examples)
+  # The service has files in /etc, which an installation of `programs` to a prefix must not touch.
+  set(CPACK_COMPONENT_PROGRAMS_GROUP programs)
+  set(CPACK_COMPONENT_SERVICE_GROUP programs)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME weir)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_PROGRAMS_DESCRIPTION "The weir command, and a systemd service that serves Kafka clients.")
@@ -54,10 +57,10 @@ if(WEIR_BUILD_APPS)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
   list(TRANSFORM CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA PREPEND ${PROJECT_SOURCE_DIR}/cmake/debian/)
   weir_package_file(programs LICENSE ${CMAKE_INSTALL_DATADIR}/doc/weir/copyright)
-  weir_package_file(programs cmake/debian/weir.service lib/systemd/system/weir.service)
-  weir_package_file(programs cmake/debian/weir.sysusers lib/sysusers.d/weir.conf)
-  weir_package_file(programs cmake/debian/server.properties /etc/weir/server.properties)
-  weir_package_file(programs cmake/debian/weir.default /etc/default/weir PERMISSIONS OWNER_READ OWNER_WRITE)
+  weir_package_file(service cmake/debian/weir.service lib/systemd/system/weir.service)
+  weir_package_file(service cmake/debian/weir.sysusers lib/sysusers.d/weir.conf)
+  weir_package_file(service cmake/debian/server.properties /etc/weir/server.properties)
+  weir_package_file(service cmake/debian/weir.default /etc/default/weir PERMISSIONS OWNER_READ OWNER_WRITE)
 
   set(CPACK_DEBIAN_EXAMPLES_PACKAGE_NAME weir-examples)
   set(CPACK_DEBIAN_EXAMPLES_PACKAGE_SECTION database)

@@ -142,6 +142,12 @@ class Installation(Project):
     def test_it_is_smaller_than_250_mb(self):
         self.assertLess(sum(path.stat().st_size for path in PREFIX.rglob("*") if path.is_file()), 250_000_000)
 
+    def test_a_component_stays_within_the_prefix(self):
+        self.environment["DESTDIR"] = str(self.folder / "root")
+        for component in ("programs", "examples", "development"):
+            self.call("cmake", "--install", BUILD, "--component", component, "--prefix", "/prefix")
+            self.assertEqual([path.name for path in (self.folder / "root").iterdir()], ["prefix"], component)
+
     def test_the_parquet_component_has_its_libraries(self):
         if not (BUILD / "bin/weir-parquet").exists():
             self.skipTest("Arrow is missing; run scripts/setup --parquet")
