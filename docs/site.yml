@@ -4,7 +4,8 @@ site_description: Ordered, stateful stream processing for C++ with a Kafka-forma
 use_directory_urls: false
 theme:
   font: false
-  features: [content.code.copy, navigation.footer, navigation.path, navigation.prune, search.highlight]
+  # Without a column of its own for a page's headings, code blocks have room for their lines.
+  features: [content.code.copy, navigation.footer, navigation.path, navigation.prune, search.highlight, toc.integrate]
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default}
     - {media: "(prefers-color-scheme: dark)", scheme: slate}
