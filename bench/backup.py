@@ -35,7 +35,8 @@ def fill(weir: list[str], data: Path, mebibytes: int) -> None:
     subprocess.run([*weir, "--data", data, "topic", "create", "history", "--partitions", str(PARTITIONS)], check=True,
                    stdout=subprocess.DEVNULL)
     for partition in range(PARTITIONS):
-        command = [*weir, "--data", str(data), "produce", "history", "--partition", str(partition)]
+        command = [*weir, "--data", str(data), "produce", "history", "--partition", str(partition),
+                   "--encoding", "binary"]
         with subprocess.Popen(command, stdin=subprocess.PIPE) as producer:
             assert producer.stdin
             for _ in range(mebibytes // PARTITIONS * 1024):

@@ -28,6 +28,7 @@ AppOptions timed_app_options(const Run& run, const log::EmbeddedLog& log,
   AppOptions options;
   options.application_id = "bench";
   options.commit_interval_ms = timed_commit_interval(run).count();
+  options.early_commit = "never";  // otherwise a backlog stretches the interval to two seconds
   options.state_dir = log.state_directory();
   options.checkpoint_interval_ms = scaled_interval(run, checkpoint_ms).count();
   options.internal_durability = durability;

@@ -280,8 +280,8 @@ std::vector<Case> word_count_cases() {
   std::vector<Case> cases;
   for (const char* durability : {"memory", "fsync"}) {
     for (const bool is_exactly_once : {false, true}) {
-      cases.push_back(make_case({"20k", kSmall, durability, 200, is_exactly_once}));
-      cases.push_back(make_case({"1M", 1'000'000, durability, 700, is_exactly_once}));
+      cases.push_back(make_case({"20k", kSmall, durability, 100, is_exactly_once}));
+      cases.push_back(make_case({"1M", 1'000'000, durability, 300, is_exactly_once}));
     }
   }
   return cases;
