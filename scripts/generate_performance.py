@@ -30,7 +30,7 @@ JOBS = {
     "ordinary": "--latency-config weir.commit.early=immediately",
     "nexmark": "--one-thread",
     "kafka-streams": "",
-    "word-count": "--case 20k.fsync,1M.fsync,1M.fsync.exactly_once --records 10000000 --alone --no-instructions",
+    "word-count": "--case 20k.fsync,1M.fsync,1M.fsync.exactly_once --alone --no-instructions",
     "windows": "--case tumbling.1k,tumbling.1M,hopping-per-result.1M --alone --no-instructions",
     "join": "--case stream-table.1M,stream-table.cold --no-instructions",
     "sessions": "--case b3.1.log --alone --no-instructions",
@@ -445,7 +445,7 @@ def headlines() -> str:
         f"and at worst {queries.worst_share()}. Each engine has a parallelism of one, and Weir's input is already "
         "partitioned.",
         f"**{pipelines.mean().ratio():.0%} of Kafka Streams' CPU time** for the same count, window and join on the "
-        f"same Kafka broker, and at worst {pipelines.worst_share()}.",
+        f"same Kafka broker with one thread, and at worst {pipelines.worst_share()}.",
         f"**{files.mean().ratio():.0%} of DuckDB's CPU time** for {len(files.jobs)} ordinary programs on files, and at "
         f"worst {files.worst_share()}. As {len(services.jobs)} durable services on 16 partitions, they take "
         f"**{services.mean().ratio():.0%}**, and at worst {services.worst_share()}."))
