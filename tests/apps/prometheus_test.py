@@ -253,6 +253,7 @@ class Scenarios(metrics_test.MetricsCase):
             scraped = 'weir_broker_request_duration_seconds_count{api="Produce"}', {"instance": self.addresses[leader]}
             wait_until(lambda: time.sleep(0.2) or self.returns(*scraped))
             nodes.processes[first].send_signal(signal.SIGSTOP)
+            os.waitpid(nodes.processes[first].pid, os.WUNTRACED)  # until then, its threads can still fetch
             client.produce(raw_client.batch(b"x"))  # waits for the node that hangs
         self.until("WeirNodeFenced", "WeirOfflinePartitions", "WeirUnderMinIsr", "WeirAtMinIsr", "WeirLagUnknown",
                    "WeirIsrShrinking", "WeirSlowProduce")
