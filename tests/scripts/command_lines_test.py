@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -222,13 +223,14 @@ class Setup(unittest.TestCase):
 class Arguments(unittest.TestCase):
     def test_every_script_has_help(self):
         # The arguments of scripts/bench are those of its program, --help too.
-        for script in ["setup", "demo", "test", "check", "debian13", "conda"]:
+        for script in ["setup", "demo", "test", "check", "debian13", "conda", "conda-package", "arm64"]:
             result = run([SCRIPTS / script, "--help"])
             self.assertEqual(result.returncode, 0, script)
             self.assertIn(f"scripts/{script}", result.stdout)
 
     def test_unknown_options_are_usage_errors(self):
-        for script in ["setup", "demo", "test", "check", "debian13", "conda", "lint.py", "../.ci/run"]:
+        for script in ["setup", "demo", "test", "check", "debian13", "conda", "conda-package", "arm64", "lint.py",
+                       "../.ci/run"]:
             result = run([SCRIPTS / script, "--nonesuch"])
             self.assertEqual((result.returncode, result.stdout), (2, ""), script)
             self.assertIn("--nonesuch", result.stderr)
@@ -238,6 +240,19 @@ class Arguments(unittest.TestCase):
             result = run([SCRIPTS / "demo", path])
             self.assertEqual((result.returncode, result.stdout), (2, ""))
             self.assertEqual(result.stderr, f"demo: {path}: {reason}. Give the path of a text: scripts/demo FILE\n")
+
+    def test_an_unknown_part_is_a_usage_error(self):
+        for part in ["0", "17", "state"]:
+            result = run([SCRIPTS / "test", "--full", part])
+            self.assertEqual((result.returncode, result.stderr),
+                             (2, f"test: --full has no part '{part}' (known: 1 to 16, alone)\n"))
+
+    def test_the_script_and_the_workflow_know_every_part(self):
+        count = int(re.search(r"set\(weir_full_parts (\d+)\)", (ROOT / "cmake/Tests.cmake").read_text("utf-8"))[1])
+        parts = [*map(str, range(1, count + 1)), "alone"]
+        for part in parts:
+            self.assertEqual(run([SCRIPTS / "test", "--full", part, "--help"]).returncode, 0, part)
+        self.assertIn(f"part: [{', '.join(parts)}]", (ROOT / ".github/workflows/ci.yml").read_text("utf-8"))
 
     def test_demo_takes_one_file(self):
         self.assertEqual(run([SCRIPTS / "demo", "/etc/passwd", "/etc/group"]).returncode, 2)
