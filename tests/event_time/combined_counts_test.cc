@@ -76,7 +76,8 @@ class Counts {
     Rows rows;
     std::size_t results = 0;
     const auto source = deployment.log().make_source({.read_committed = true}).value();
-    EXPECT_TRUE(source->assign({{"out", PartitionId(0)}}).ok() && source->seek(0, Offset(0)).ok());
+    EXPECT_TRUE(source->assign({{"out", PartitionId(0)}}).ok());
+    EXPECT_TRUE(source->seek(0, Offset(0)).ok());
     while (!source->at_end(0)) {
       const std::vector<RecordBlock> blocks = source->poll(Duration::zero()).value();
       for (const RecordBlock& block : blocks) {

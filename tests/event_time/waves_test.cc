@@ -118,7 +118,8 @@ class Folds {
     Outputs outputs;
     std::set<Text> positions;
     const auto source = deployment.log().make_source({.read_committed = true}).value();
-    ASSERT_TRUE(source->assign({{"out", PartitionId(0)}}).ok() && source->seek(0, Offset(0)).ok());
+    ASSERT_TRUE(source->assign({{"out", PartitionId(0)}}).ok());
+    ASSERT_TRUE(source->seek(0, Offset(0)).ok());
     while (!source->at_end(0)) {
       const std::vector<RecordBlock> blocks = source->poll(Duration::zero()).value();
       for (const RecordBlock& block : blocks) {

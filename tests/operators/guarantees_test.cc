@@ -100,7 +100,8 @@ class Guarantees : public ::testing::TestWithParam<std::string>, public Backend 
   }
   Texts committed_keys(const std::string& topic) {
     const auto source = world_.embedded->make_source({.read_committed = true}).value();
-    EXPECT_TRUE(source->assign({{topic, PartitionId(0)}}).ok() && source->seek(0, Offset(0)).ok());
+    EXPECT_TRUE(source->assign({{topic, PartitionId(0)}}).ok());
+    EXPECT_TRUE(source->seek(0, Offset(0)).ok());
     Texts keys;
     while (!source->at_end(0)) {
       for (const RecordBlock& block : source->poll(Duration::zero()).value()) {

@@ -69,8 +69,8 @@ struct Rig : World {
   // How often each key has a committed result.
   Counts results() {
     const auto source = memory.make_source({.read_committed = true}).value();
-    EXPECT_TRUE(source->assign({{"word-counts", PartitionId(0)}}).ok() &&
-                source->seek(0, Offset(0)).ok());
+    EXPECT_TRUE(source->assign({{"word-counts", PartitionId(0)}}).ok());
+    EXPECT_TRUE(source->seek(0, Offset(0)).ok());
     Counts seen;
     while (!source->at_end(0)) {
       const std::vector<RecordBlock> blocks = source->poll(Duration::zero()).value();

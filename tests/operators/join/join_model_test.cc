@@ -188,8 +188,8 @@ class JoinModel : public ::testing::TestWithParam<Text> {
     std::vector<Event> events;
     for (std::int32_t p = 0; p < kPartitions; ++p) {
       const auto source = log_->make_source({.read_committed = true}).value();
-      EXPECT_TRUE(source->assign({{topic, PartitionId(p)}}).ok() &&
-                  source->seek(0, Offset(0)).ok());
+      EXPECT_TRUE(source->assign({{topic, PartitionId(p)}}).ok());
+      EXPECT_TRUE(source->seek(0, Offset(0)).ok());
       while (!source->at_end(0)) {
         const std::vector<RecordBlock> blocks = source->poll(Duration::zero()).value();
         for (const RecordBlock& block : blocks) {

@@ -41,7 +41,8 @@ struct EmbeddedLogWorld : World {
   // The values that a read_committed consumer sees in partition 0.
   std::vector<std::string> visible(const std::string& topic) const {
     const auto source = backend->make_source({.read_committed = true}).value();
-    EXPECT_TRUE(source->assign({{topic, PartitionId(0)}}).ok() && source->seek(0, Offset(0)).ok());
+    EXPECT_TRUE(source->assign({{topic, PartitionId(0)}}).ok());
+    EXPECT_TRUE(source->seek(0, Offset(0)).ok());
     std::vector<std::string> values;
     while (!source->at_end(0)) {
       const std::vector<RecordBlock> blocks = source->poll(Duration::zero()).value();
