@@ -34,6 +34,23 @@ function(weir_add_test)
   endif()
 endfunction()
 
+# weir_python_test(LABEL.NAME ARGUMENT... [FOLDER folder] [TIMEOUT seconds] [SKIP regex] [LAUNCHER command...]
+#                  [ENVIRONMENT entry...]): runs python -m unittest in the current folder, or in FOLDER below it. The
+# test counts as skipped if its output matches SKIP.
+function(weir_python_test name)
+  cmake_parse_arguments(arg "" "FOLDER;TIMEOUT;SKIP" "LAUNCHER;ENVIRONMENT" ${ARGN})
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 600)
+  endif()
+  weir_add_test(NAME ${name} COMMAND ${arg_LAUNCHER} ${WEIR_PYTHON} -B -m unittest ${arg_UNPARSED_ARGUMENTS}
+                WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${arg_FOLDER})
+  set(environment WEIR_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} WEIR_TEST_DATA=${PROJECT_SOURCE_DIR}/tests/data
+                  ${arg_ENVIRONMENT})
+  # virtual_time exits with 77 on a system that does not support it.
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${arg_TIMEOUT} ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77)
+  set_property(TEST ${name} PROPERTY SKIP_REGULAR_EXPRESSION ${arg_SKIP})
+endfunction()
+
 # weir_test_header(TARGET HEADER LIBRARY...): a precompiled header for tests. clang also compiles its inline functions
 # and templates once, into this library, instead of into each test.
 function(weir_test_header target header)

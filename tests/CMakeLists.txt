@@ -37,6 +37,8 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
 endif()
 target_link_libraries(weir_test_main PRIVATE weir_warnings weir_test_options)
 
+set(weir_without_postgres "PostgreSQL is not installed")  # printed by tests/export/postgres_server.py
+
 if("runtime" IN_LIST WEIR_TEST_PARTS)
   weir_tests(runtime DEPENDS weir::runtime weir::runtime_testing)
 endif()

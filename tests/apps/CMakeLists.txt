@@ -26,8 +26,5 @@ foreach(test IN LISTS tests)
   if(test MATCHES "^(${in_virtual_time})")
     set(launcher $<TARGET_FILE:virtual_time> 1)
   endif()
-  weir_add_test(NAME apps.${test} COMMAND ${launcher} ${WEIR_PYTHON} -B -m unittest ${test}
-                WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(apps.${test} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77
-    ENVIRONMENT "WEIR_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};WEIR_TEST_DATA=${PROJECT_SOURCE_DIR}/tests/data")
+  weir_python_test(apps.${test} ${test} LAUNCHER ${launcher})
 endforeach()

@@ -1,11 +1,7 @@
 # Tests against Apache Kafka's own tools and brokers. Skipped, with the reason, where there is no JRE or where
 # scripts/compat_jars has not fetched Kafka's jars.
 function(weir_compat_test name unittest_name)
-  weir_add_test(NAME compat.${name} COMMAND ${WEIR_PYTHON} -B -m unittest -v ${unittest_name}
-                WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(compat.${name} PROPERTIES TIMEOUT 900
-    SKIP_REGULAR_EXPRESSION "SKIPPED: "
-    ENVIRONMENT "WEIR_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+  weir_python_test(compat.${name} -v ${unittest_name} TIMEOUT 900 SKIP "SKIPPED: ")
 endfunction()
 
 foreach(test Files Broker Settings Transactions)

@@ -21,10 +21,8 @@ set(environment WEIR_BUILD_DIR=${PROJECT_BINARY_DIR} WEIR_PREFIX=${weir_test_pre
                 CMAKE_GENERATOR=${CMAKE_GENERATOR} CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
                 WEIR_BUILD_TYPE=$<CONFIG> PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/readme)
 foreach(test IN LISTS tests)
-  weir_add_test(NAME package.${test} COMMAND ${WEIR_PYTHON} -B -m unittest package_test.${test}
-                WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(package.${test} PROPERTIES
-    FIXTURES_REQUIRED installed TIMEOUT 3600 COST 800 ENVIRONMENT "${environment}")
+  weir_python_test(package.${test} package_test.${test} TIMEOUT 3600 ENVIRONMENT ${environment})
+  set_tests_properties(package.${test} PROPERTIES FIXTURES_REQUIRED installed COST 800)
 endforeach()
 
 if(WEIR_BUILD_APPS)

@@ -13,11 +13,7 @@ weir_add_test(NAME streams_cases.recorded COMMAND $<TARGET_FILE:streams_cases> t
               WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 weir_add_test(NAME streams_cases.through_app COMMAND $<TARGET_FILE:streams_cases> tests/data/streams --through-app --every 5
               WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-weir_add_test(NAME streams_cases.program COMMAND ${WEIR_PYTHON} -B -m unittest streams_cases_test
-              WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(streams_cases.recorded streams_cases.through_app streams_cases.program
-  PROPERTIES TIMEOUT 600
-  ENVIRONMENT "WEIR_STREAMS_CASES=$<TARGET_FILE:streams_cases>")
 # The program's exit code is 0 for skipped cases.
 set_tests_properties(streams_cases.recorded streams_cases.through_app
-  PROPERTIES FAIL_REGULAR_EXPRESSION " [1-9][0-9]* skipped")
+  PROPERTIES TIMEOUT 600 FAIL_REGULAR_EXPRESSION " [1-9][0-9]* skipped")
+weir_python_test(streams_cases.program streams_cases_test ENVIRONMENT WEIR_STREAMS_CASES=$<TARGET_FILE:streams_cases>)
