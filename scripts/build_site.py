@@ -126,7 +126,7 @@ def main() -> None:
         settings = (ROOT / "docs/site.yml").read_text("utf-8")
         (folder / "mkdocs.yml").write_text(f"{settings}docs_dir: pages\nnav: {json.dumps(navigation())}\n", "utf-8")
         run_quietly(install_tools("site") / "zensical", "build", "--config-file", folder / "mkdocs.yml")
-        run_quietly(ROOT / "scripts/api-docs", folder / "site")
+        run_quietly("env", "WEIR_DOC_LAYOUT=docs/site_api_layout.xml", ROOT / "scripts/api-docs", folder / "site")
         shutil.rmtree(site, ignore_errors=True)
         shutil.copytree(folder / "site", site)
     if broken := sorted(set(broken_links(site))):
