@@ -39,7 +39,7 @@ TEST(ProgressWatch, CountsOnlyTimeWithoutProgress) {
   EXPECT_EQ(first_stall([](int) { return Waits{{"a", 0, "", seconds(30)}}; }), 50);
   EXPECT_EQ(first_stall([](int at) { return Waits{{"a", static_cast<std::uint64_t>(at / 19)}}; }),
             0);
-  EXPECT_EQ(first_stall([](int at) { return at == 15 ? Waits() : Waits{{"a"}}; }), 36);
+  EXPECT_EQ(first_stall([](int at) { return Waits(at == 15 ? 0 : 1, {"a"}); }), 36);
   EXPECT_EQ(first_stall([](int at) { return Waits{{"a", static_cast<std::uint64_t>(at)}, {"b"}}; }),
             20);
 }
