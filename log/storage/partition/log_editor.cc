@@ -149,6 +149,13 @@ Status LogEditor::prepare(const Truncation& truncation) {
     producers = log_.flushed_producers_;
   }
   WEIR_TRY(log_.sync_all(FlushMode::kByFile));
+  // The lower log start is saved before the truncation begins. After a crash in between, the
+  // records that were deleted below the present start would count as lost.
+  if (const Offset start = log_.offsets().log_start; truncation.end < start) {
+    log_.truncation_.restarted_at = start;
+    WEIR_TRY(log_.poison_unless_shortage(
+        amend_truncation(log_.environment_.files, log_.options_, log_.truncation_)));
+  }
   if (producers && (truncation.segment == kNoOffset || producers->offset > truncation.end)) {
     producers.reset();
   }

@@ -277,7 +277,7 @@ Offset PartitionLoading::log_start_for(Offset first_stored) const {
 
 void PartitionLoading::finish_offsets() {
   const Offset first = log_.segments.empty() ? Offset(0) : log_.segments.front()->base_offset();
-  // A replica that restarts below its log start saves the new start first.
+  // Up to 0.6, a crash in a restart below the log start could leave only the new start saved.
   const bool is_restarting = options_.replicated && options_.recovery_point <= options_.log_start;
   // The log start moves durably before a file is given up. What was written again has told of it.
   if (!options_.read_only && options_.log_start_known && first > options_.log_start &&

@@ -106,15 +106,25 @@ Status truncate_partition_file(FileSystem& files, const Partition::OpenOptions& 
   return restarts && name == LeaderEpochCache::kFileName ? files.remove_file(path) : Status();
 }
 
+Status write_truncation(FileSystem& files, const std::string& path, const Truncation& truncation) {
+  const std::string folder = parent_path(path);
+  WEIR_TRY(files.create_directories(folder));
+  WEIR_TRY(files.sync_directory(parent_path(folder)));
+  return replace_file(files, path, encode_truncation(truncation));
+}
+
 }  // namespace
+
+Status amend_truncation(FileSystem& files, const Partition::OpenOptions& log,
+                        const Truncation& last) {
+  WEIR_ASSERT(!log.truncation_file.empty());
+  return write_truncation(files, log.truncation_file, last);
+}
 
 Status begin_truncation(FileSystem& files, const Partition::OpenOptions& log,
                         const Truncation& truncation) {
   WEIR_ASSERT(!log.truncation_file.empty());
-  const std::string folder = parent_path(log.truncation_file);
-  WEIR_TRY(files.create_directories(folder));
-  WEIR_TRY(files.sync_directory(parent_path(folder)));
-  return replace_file(files, pending_truncation_path(log), encode_truncation(truncation));
+  return write_truncation(files, pending_truncation_path(log), truncation);
 }
 
 bool has_pending_truncation(FileSystem& files, const Partition::OpenOptions& log) {

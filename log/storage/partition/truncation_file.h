@@ -14,7 +14,8 @@ namespace weir::log {
 struct Truncation {
   // Write-ahead log entries of earlier generations are void.
   std::uint32_t generation = 0;
-  // Where the log was last restarted. The log start offset is never below it.
+  // Where the log was last restarted, or its start before an attempt to restart it lower. The log
+  // start offset is never below it.
   Offset restarted_at = Offset(0);
   // The base offset of the last segment that is kept, and its size. kNoOffset: nothing is kept.
   Offset segment = kNoOffset;
@@ -22,6 +23,9 @@ struct Truncation {
   Offset end = Offset(0);
 };
 
+// Replaces the record of the last truncation, which must have finished. Errors: kNoSpace, kIo.
+Status amend_truncation(FileSystem& files, const Partition::OpenOptions& log,
+                        const Truncation& last);
 // Once this succeeds, or has_pending_truncation(), the truncation takes effect even after a crash.
 // Errors: kNoSpace, kIo.
 Status begin_truncation(FileSystem& files, const Partition::OpenOptions& log,

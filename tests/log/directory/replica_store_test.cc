@@ -459,6 +459,28 @@ TEST_F(ReplicatedLog, ATruncationForgetsTheDamageThatItRemoves) {
   expect_intact(joined(leader_batches(0, 6), leader_batches(6, 13, 2)));
 }
 
+TEST(ReplicaRestart, BelowTheLogStartIsAtomicAtEveryCrash) {
+  bool is_complete = false;
+  for (std::uint64_t operation = 0; !is_complete && !::testing::Test::HasFailure(); ++operation) {
+    SCOPED_TRACE(operation);
+    ReplicaOnDisk replica({{"segment.bytes", "1024"}}, operation + 1);
+    ASSERT_TRUE(replica.replicate(leader_batches(0, 12)).ok());
+    ASSERT_TRUE(replica.directory.log->checkpoint().ok());
+    ASSERT_TRUE(replica.replicate(leader_batches(12, 24)).ok());
+    replica.log->advance_high_watermark(Offset(24));
+    ASSERT_TRUE(replica.store().advance_log_start(*replica.log, Offset(20)).ok());
+    replica.directory.disk.cut_power_at(operation);
+    is_complete = replica.store().restart_at(*replica.log, Offset(3)).ok() &&
+                  !replica.directory.disk.power_is_off();
+    replica.crash(true);
+    replica.open();
+    EXPECT_TRUE(replica.directory.recovered_without_damage());
+    const bool has_restarted = is_complete || replica.log->offsets().log_end == Offset(3);
+    EXPECT_EQ(replica.log->offsets().log_start, Offset(has_restarted ? 3 : 20));
+    EXPECT_TRUE(replica.batches() == (has_restarted ? StoredBatches() : leader_batches(20, 24)));
+  }
+}
+
 TEST(ReplicaRepair, RestoresAnAbortMarkerDespiteACrash) {
   const StoredBatches all = with_aborted_record(leader_batches(0, 20), 0, 8);
   bool is_complete = false;
