@@ -265,7 +265,7 @@ class TwoStreamJoin final : public WindowedJoin {
   Status keep_or_emit(const Arrival& record, const Flow& flow) {
     const Timestamp timestamp = flow.record.timestamp;
     if (unmatched_.has_value() && record.key.object != nullptr &&
-        window_end(record.side, timestamp) >= time_) {
+        shift_time(window_end(record.side, timestamp), spec_.arrival_grace_ms) >= time_) {
       return unmatched_->add({timestamp, record.side, record.key.bytes},
                              encoders_[record.side].encode(record.value));
     }

@@ -13,6 +13,8 @@ struct StreamJoinSpec : JoinSpec {
   // How much later than a record of this side its partner may be.
   std::array<std::int64_t, 2> reach_ms = {};
   std::int64_t grace_ms = 0;
+  // A record that arrives up to this long after the end of its window still waits for a partner.
+  std::int64_t arrival_grace_ms = 0;
   std::int64_t emit_interval_ms = 0;
   std::array<std::string, 2> window_stores = {};  // equal in a self-join with one store
   std::string unmatched_store = {};               // empty if no record waits for a partner

@@ -79,7 +79,7 @@ class StreamJoinPlan {
     name_side(kRightSide, is_inner ? "KSTREAM-JOINOTHER-" : "KSTREAM-OUTEROTHER-",
               is_inner ? "-other-join" : "-outer-other-join");
     if (!is_inner && !options_.single_store &&
-        options_.emit_unmatched == EmitUnmatched::kOnWindowClose) {
+        options_.emit_unmatched != EmitUnmatched::kImmediately) {
       spec_.unmatched_store =
           store_name("KSTREAM-OUTERSHARED" + generated.substr(generated.rfind('-')),
                      is_outer ? "-outer-shared-join" : "-left-shared-join");
@@ -146,6 +146,8 @@ Handle add_stream_join(const JoinInput& left, const JoinInput& right, const Join
   spec.reach_ms[kLeftSide] = windows.after.count();
   spec.reach_ms[kRightSide] = windows.before.count();
   spec.grace_ms = windows.grace.count();
+  spec.arrival_grace_ms =
+      options.emit_unmatched == EmitUnmatched::kAsInKafkaStreams ? 0 : spec.grace_ms;
   spec.emit_interval_ms = options.emit_interval.count();
   return planner.handle(StreamJoinPlan(planner, std::move(spec), options).add(left, right));
 }

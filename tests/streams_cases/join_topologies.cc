@@ -105,7 +105,7 @@ StreamJoined stream_join_options(const Description& description) {
   return {.name = "j",
           .store_name = "js",
           .emit_unmatched = params.text("windows") == "old" ? EmitUnmatched::kImmediately
-                                                            : EmitUnmatched::kOnWindowClose,
+                                                            : EmitUnmatched::kAsInKafkaStreams,
           .emit_interval = milliseconds(std::stoll(interval)),
           .single_store = params.flag("self") && !params.flag("selfMapped") &&
                           !params.flag("rekey") &&

@@ -258,7 +258,7 @@ class JoinModel : public ::testing::TestWithParam<Text> {
 };
 
 constexpr Timestamp kBefore = 300;
-constexpr Timestamp kAfter = 100;
+constexpr Timestamp kAfter = 20;  // some records arrive after the end of their window
 
 bool are_partners(const Event& a, const Event& b) {
   const Timestamp distance = a.is_left ? b.time - a.time : a.time - b.time;
