@@ -27,6 +27,9 @@ bool TimedStore::accepts(Timestamp time) const {
   if (time >= visible_from()) {
     return schema().retention_ms > 0 || !schema().has_strict_retention;
   }
+  if (time >= kEarliestTime && retention().retains(time)) {
+    return true;
+  }
   if (schema().has_strict_retention || time < kEarliestTime) {
     return false;
   }
