@@ -44,6 +44,7 @@ class NodeClock {
   bool is_limited() const { return plan_.record_lag_ms.has_value(); }
 
   const NodeRelease& plan() const { return plan_; }
+  bool withholds_results() const { return node_ != nullptr && node_->withholds_results(); }
   // A record has shown that the stamps are ahead of the operator's input.
   bool is_detached() const { return is_detached_ != nullptr && *is_detached_ > 0; }
 

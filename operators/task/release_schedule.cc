@@ -90,13 +90,19 @@ void ReleaseSchedule::close(std::size_t step, Timestamp until, Timestamp stamp_t
   if (entry == entries_.end() || !entry->follows()) {
     return;
   }
-  const auto tie_max = static_cast<std::int64_t>(source_of(0, PartitionId(0)) - 1);
+  // The steps close one after the other, so each needs ties of its own. Otherwise its first ones
+  // would be raised to the last of the step before, which differs between partitions.
+  constexpr std::int64_t kTiesOfStep = std::int64_t{1} << 42U;
+  const auto first_input_tie = static_cast<std::int64_t>(source_of(0, PartitionId(0)));
+  const std::int64_t earlier = std::count_if(
+      entries_.begin(), entry, [](const Entry& one) { return one.clock->withholds_results(); });
+  const std::int64_t first_tie = std::min(earlier * kTiesOfStep, first_input_tie - kTiesOfStep);
   for (Timestamp due = entry->node->next_release_time();
        due <= until && due != INT64_MAX && !context_.failed() && !pauses_.any();
        due = std::max(entry->node->next_release_time(), due + 1)) {
     const std::int64_t ahead = add_or_max(due, entry->lag_ms()) - closing_.event_time(stamp_time);
-    order_.advance_to(
-        {stamp_time, static_cast<std::uint64_t>(std::clamp<std::int64_t>(ahead, 0, tie_max))});
+    const std::int64_t tie = first_tie + std::clamp<std::int64_t>(ahead, 0, kTiesOfStep - 1);
+    order_.advance_to({stamp_time, static_cast<std::uint64_t>(tie)});
     advance_(step, due);
   }
 }
