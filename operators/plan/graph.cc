@@ -81,4 +81,10 @@ std::vector<NodeId> topic_ends(const Plan& plan, std::string_view topic, NodeKin
   return ends;
 }
 
+bool carries_messages(const Plan& plan, std::string_view topic) {
+  return std::ranges::any_of(plan.repartition_topics, [topic](const RepartitionTopic& one) {
+    return one.name == topic && one.ends.source == nullptr;
+  });
+}
+
 }  // namespace weir::internal

@@ -35,6 +35,9 @@ std::vector<NodeId> upstream(const Plan& plan, NodeId id, Edges edges, const Nod
 // The sources or the sinks of a topic.
 std::vector<NodeId> topic_ends(const Plan& plan, std::string_view topic, NodeKind kind);
 
+// Whether an operator uses this repartition topic for messages of its own, as a foreign-key join does.
+bool carries_messages(const Plan& plan, std::string_view topic);
+
 inline bool any_node(const Plan& plan, const std::vector<NodeId>& ids, const NodeTest& test) {
   return std::ranges::any_of(ids, [&](NodeId id) { return test(plan.nodes[id]); });
 }

@@ -81,7 +81,7 @@ class OrderPlanner {
       for (const NodeId id : writer.nodes) {
         for (const NodeId source : readers_of(id)) {
           const bool is_request =
-              writer.lanes.has_value() && carries_messages(plan_.nodes[id].topics.front());
+              writer.lanes.has_value() && carries_messages(plan_, plan_.nodes[id].topics.front());
           if (!is_request && std::ranges::count(found, order_.part_of[source]) == 0) {
             found.push_back(order_.part_of[source]);
           }
@@ -125,12 +125,6 @@ class OrderPlanner {
     return order_.parts[reader].stamps || has_node(reader, &PlanNode::depends_on_order);
   }
 
-  // Their order does not matter: those of a foreign-key join converge in any.
-  bool carries_messages(const std::string& topic) const {
-    return std::ranges::find(plan_.repartition_topics, topic, &RepartitionTopic::name)
-               ->ends.source == nullptr;
-  }
-
   // Empty if the topic can be ordered.
   std::string obstacle(NodeId sink, NodeId source) const {
     if (feeds(order_.part_of[source], order_.part_of[sink])) {
@@ -159,7 +153,7 @@ class OrderPlanner {
       if (reason.empty()) {
         has_added = order_.topics.insert(topic).second || has_added;
         order_.parts[order_.part_of[sink]].stamps = true;
-      } else if (!carries_messages(topic)) {
+      } else if (!carries_messages(plan_, topic)) {  // a foreign-key join converges in any order
         order_.unordered.emplace(topic, std::move(reason));
       }
     }

@@ -178,8 +178,13 @@ class ReleasePlanner {
   }
 
   // Whether an input shares its time with a task that feeds those of the node through a topic
-  // without stamps, and sends no records there itself.
+  // without stamps, and sends no records there itself. The messages of a join do not count, because
+  // a record may cause none.
   bool misses_input(NodeId id) const {
+    const auto reads_messages = [this](const PlanNode& node) {
+      return node.kind == NodeKind::kSource && node.is_internal &&
+             carries_messages(plan_, node.topics.front());
+    };
     std::set<NodeId> feeding;
     std::set<std::size_t> components;
     for (NodeId peer = 0; peer < plan_.nodes.size(); ++peer) {
@@ -187,8 +192,11 @@ class ReleasePlanner {
         continue;
       }
       for (const NodeId before : upstream(plan_, peer, kAcrossTasks)) {
-        feeding.insert(before);
         components.insert(part_of(before).component);
+      }
+      if (!reads_messages(plan_.nodes[peer])) {
+        const std::vector<NodeId> senders = upstream(plan_, peer, kAcrossTasks, reads_messages);
+        feeding.insert(senders.begin(), senders.end());
       }
     }
     for (NodeId other = 0; other < plan_.nodes.size(); ++other) {
