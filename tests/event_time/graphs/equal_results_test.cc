@@ -58,10 +58,21 @@ TEST(Graphs, GiveTheSerialResultsBehindWithheldResults) {
   checker.expect_to_pass(sliding, draw_run(670, Mode::kService));
 }
 
-// The input that would expire a row is joined with the other side of a foreign-key join.
+// Two operators of one task withhold results until the end of the input. Timers give a join a record
+// that is more than its retention ahead of the next one. A window of a join ends before its record.
+TEST(Graphs, GiveTheSerialResultsAtTheEndOfTheInput) {
+  Checker checker(compare_with_reference);
+  for (const std::uint64_t seed : {56838382U, 56839342U, 286129367U}) {
+    checker.expect_to_pass(generate_graph(seed, 96), draw_run(seed, Mode::kReplay));
+  }
+}
+
+// The input that would expire a row is the other side of a foreign-key join, or is joined with it.
 TEST(Graphs, WarnOfAnInputThatExpiryCannotFollow) {
-  Checker(compare_with_reference)
-      .expect_to_pass(generate_graph(698, 96), draw_run(698, Mode::kReplay));
+  Checker checker(compare_with_reference);
+  for (const std::uint64_t seed : {3142130U, 698U}) {
+    checker.expect_to_pass(generate_graph(seed, 96), draw_run(seed, Mode::kReplay));
+  }
 }
 
 // Each of its tasks has an empty table that expires, and lags by more than a day.

@@ -38,6 +38,7 @@ struct Event {
   std::vector<std::string> lineage = {};
   Millis due = 0;          // of that release
   bool is_second = false;  // it comes from a node's second input
+  bool is_from_timer = false;
 
   friend bool operator==(const Event&, const Event&) = default;
 };

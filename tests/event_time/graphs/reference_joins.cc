@@ -46,6 +46,11 @@ Event unmatched_event(const Step& step, const Event& event, std::size_t number) 
                                   : paired(&*event.value, nullptr, node.salt);
   const Millis reach = event.is_second ? node.size : node.advance;
   Event result = step.released(event.key, row, event.time + reach + node.grace + 1);
+  // With a negative bound, the window can have closed before the record arrives.
+  if (result.moment != kEndOfInput && result.moment <= event.moment) {
+    result = event;
+    result.value = row;
+  }
   result.time = event.time;
   result.micros = event.micros == 0 ? 0 : Event::kUnknownMicros;
   result.path = extend_path(result.path, std::to_string(number));
@@ -130,8 +135,8 @@ Output join_as_of(const Step& step) {
         Event result = step.released(key, *row, left.time + step.node.grace + 1);
         result.time = left.time;
         result.micros = left.micros;
-        result.lineage = {std::to_string(1000 + left.micros), key};
-        result.lineage.insert(result.lineage.end(), left.lineage.begin(), left.lineage.end());
+        result.lineage = {std::to_string(1000 + left.micros), key,
+                          std::to_string(1'000'000 + output.events.size())};
         result.path = extend_path(left.path, std::to_string(result.path));
         output.events.push_back(std::move(result));
       }

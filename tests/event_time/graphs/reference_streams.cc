@@ -98,6 +98,7 @@ class KeyedFunction {
     Event result =
         step_.released(key_, row_of(mix(std::exchange(state_, 0), time)), time + step_.node.grace);
     result.time = time;
+    result.is_from_timer = true;
     if (cause != nullptr) {
       result.moment = cause->moment;
       result.path = cause->path;

@@ -147,9 +147,15 @@ Output suppress_updates(const Step& step) {
     bool has_row = false;
     for (auto first = updates.begin(); first != updates.end();) {
       Event result = step.released(key, Row(), first->time + step.node.size);
+      bool is_held = false;
       do {
         // A table may omit the tombstone of a row that it does not have.
         if (!std::exchange(has_row, first->value.has_value()) && !has_row) {
+          output.certainty = Certainty::kFinalRows;
+        }
+        // Two operators release something in one millisecond, in an order that their tasks decide.
+        if (std::exchange(is_held, true) && first->moment == result.moment &&
+            result.moment != kEndOfInput) {
           output.certainty = Certainty::kFinalRows;
         }
         result.value = first->value;

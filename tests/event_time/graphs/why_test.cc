@@ -161,7 +161,7 @@ Trace expected_trace(const Node& node, const Events& events, const std::string& 
                      bool knows_causes, Compared& compared) {
   Trace expected(node);
   for (const Event& event : events) {
-    const bool is_record = event.moment.micros != Moment::kRelease;
+    const bool is_record = event.moment.micros != Moment::kRelease && !event.is_from_timer;
     if (event.key == key) {
       expected.add(event.value, knows_causes ? cause_text(is_record, event.moment) : "");
       compared.by_time += knows_causes && !is_record ? 1 : 0;
