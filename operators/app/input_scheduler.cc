@@ -121,7 +121,7 @@ void InputScheduler::fail(std::size_t index) {
 void InputScheduler::deliver(std::size_t index, RecordBlock block) {
   const Input& input = inputs_[index];
   WEIR_ASSERT(input.state != State::kClosed && !input.is_early(block));
-  if (input.is_merged && block.next_offset > input.earlier_end) {
+  if (input.spec.advances_stamps || (input.is_merged && block.next_offset > input.earlier_end)) {
     outdated_tasks_.insert(input.spec.task);
   }
   block.assignment = static_cast<std::uint32_t>(index);  // it may have changed while held

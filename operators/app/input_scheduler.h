@@ -56,6 +56,9 @@ class InputScheduler {
     std::string topic;
     bool is_repartition = false;
     bool loads_first = false;
+    // An unordered repartition topic whose timestamps become the task's stamps. Other tasks write it,
+    // and they may have fetched later input than this one.
+    bool advances_stamps = false;
   };
   struct TaskTraits {
     bool uses_time = false;

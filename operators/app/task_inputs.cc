@@ -251,8 +251,10 @@ Status TaskInputs::add(const NewInput& added, const std::optional<CommittedOffse
                      .committed_progress = progress_of(last)});
   redrives_.add(task, fifo);
   inputs_.back().was_gated = metadata.ok() && metadata->processors.contains(kGatedMark);
+  const bool is_repartition = inputs_.back().is_repartition;
   scheduler_.add(
-      {task.id(), partition.topic, inputs_.back().is_repartition, task.loads_first(fifo)},
+      {task.id(), partition.topic, is_repartition, task.loads_first(fifo),
+       is_repartition && task.order() != nullptr && !task.holds_input()},
       added.known_partitions > 0 ? InputScheduler::State::kClosed : InputScheduler::State::kOpen,
       log);
   InputProgress stored = inputs_.back().committed_progress;

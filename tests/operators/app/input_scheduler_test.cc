@@ -487,6 +487,20 @@ TEST(InputScheduler, AsksAgainASecondAfterTheLogDidNotAnswer) {
   EXPECT_THAT(plan_at(scheduler, kStart + milliseconds(1000)).inputs, ElementsAre(0, 1));
 }
 
+TEST(InputScheduler, ConfirmsTheEndOfAnInputBeforeAMessageAdvancesTheStamps) {
+  InputScheduler scheduler({});
+  scheduler.add({{}, "in"}, State::kOpen, {});
+  scheduler.add({.topic = "responses", .is_repartition = true, .advances_stamps = true},
+                State::kOpen, {});
+  scheduler.receive(first_block_of(1));
+  const InputScheduler::Confirmation asked = plan_at(scheduler, kStart);
+  EXPECT_THAT(asked.topics, ElementsAre("in"));
+  EXPECT_TRUE(scheduler.update_awaited(0, kAtEnd, false, kStart));
+
+  scheduler.confirm(asked, std::vector{Offset(1)}, kStart);
+  EXPECT_FALSE(scheduler.update_awaited(0, kAtEnd, false, kStart));
+}
+
 TEST(InputScheduler, ConfirmsTheEndOfAChildThatIsNoLongerExpected) {
   InputScheduler scheduler({});
   InputGrowth::Topic topic{.families = 1, .partitions = 2, .expected_from = 1};
