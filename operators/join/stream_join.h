@@ -2,11 +2,17 @@
 
 #include "operators/join/join_operator.h"
 
+#include <weir/operators/join_options.h>
+
 #include <algorithm>
 #include <array>
 #include <string>
 
 namespace weir::internal {
+
+// For the comparison with the recorded results of Kafka Streams. As kOnWindowClose, but a record that
+// arrives after the end of its window is unmatched at once, even within the grace period.
+inline constexpr EmitUnmatched kEmitAsInKafkaStreams{2};
 
 // A windowed join of two streams. The arrays are indexed by JoinSide.
 struct StreamJoinSpec : JoinSpec {

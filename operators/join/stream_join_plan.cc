@@ -146,8 +146,7 @@ Handle add_stream_join(const JoinInput& left, const JoinInput& right, const Join
   spec.reach_ms[kLeftSide] = windows.after.count();
   spec.reach_ms[kRightSide] = windows.before.count();
   spec.grace_ms = windows.grace.count();
-  spec.arrival_grace_ms =
-      options.emit_unmatched == EmitUnmatched::kAsInKafkaStreams ? 0 : spec.grace_ms;
+  spec.arrival_grace_ms = options.emit_unmatched == kEmitAsInKafkaStreams ? 0 : spec.grace_ms;
   spec.emit_interval_ms = options.emit_interval.count();
   return planner.handle(StreamJoinPlan(planner, std::move(spec), options).add(left, right));
 }

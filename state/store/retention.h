@@ -31,6 +31,7 @@ class Retention {
   bool is_behind() const { return is_behind_; }
   Sequence& sequence() { return sequence_; }
   void retain_from(Timestamp time) { retained_from_ = time; }
+  // Such a row is also accepted, however old it is.
   bool retains(Timestamp time) const { return time >= retained_from_; }
   // As in Kafka's persistent stores, a null duplicate neither advances the time nor is rejected.
   bool ignores(NullableBytes value) const {

@@ -1,3 +1,4 @@
+#include "operators/join/stream_join.h"
 #include "tests/streams_cases/family.h"
 #include "tests/streams_cases/table_stores.h"
 
@@ -105,7 +106,7 @@ StreamJoined stream_join_options(const Description& description) {
   return {.name = "j",
           .store_name = "js",
           .emit_unmatched = params.text("windows") == "old" ? EmitUnmatched::kImmediately
-                                                            : EmitUnmatched::kAsInKafkaStreams,
+                                                            : internal::kEmitAsInKafkaStreams,
           .emit_interval = milliseconds(std::stoll(interval)),
           .single_store = params.flag("self") && !params.flag("selfMapped") &&
                           !params.flag("rekey") &&

@@ -37,9 +37,6 @@ struct JoinWindows {
 enum class EmitUnmatched {
   kOnWindowClose,  ///< When its window closes.
   kImmediately,    ///< Immediately. A joined result for the same record may follow.
-  /// When its window closes, or immediately if it arrives after the end of that window, even within
-  /// the grace period. A joined result for such a record may follow.
-  kAsInKafkaStreams,
 };
 
 /// The options of a join of two streams.

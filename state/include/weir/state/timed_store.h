@@ -39,7 +39,7 @@ class TimedStore {
   Timestamp visible_from() const;
   // Whether a row of this time may still be written (StoreSchema::has_strict_retention).
   bool accepts(Timestamp time) const;
-  // Keeps and accepts the rows from `time` on, until the next call. Not persistent.
+  // Protects the rows from `time` on against deletion until the next call. Not persistent.
   void retain_from(Timestamp time) const;
 
   // Visits the rows of one key, ordered by time, then by session start or sequence.
