@@ -80,9 +80,9 @@ class ReleasePlanner {
   }
 
   // Whether the node's results reach such a node through an ordered topic that its task writes.
-  bool sends_to(NodeId id, const NodeTest& test) const {
+  bool sends_to(NodeId id, Edges edges, const NodeTest& test) const {
     return std::ranges::any_of(downstream(plan_, id, kWithinTask), [&](NodeId sink) {
-      return order_.is_ordered_sink(plan_.nodes[sink]) && leads_to(sink, kAcrossTasks, test);
+      return order_.is_ordered_sink(plan_.nodes[sink]) && leads_to(sink, edges, test);
     });
   }
 
@@ -95,7 +95,7 @@ class ReleasePlanner {
                             .needs_several_tasks = true};
     }
     if (node.op == Operator::kLanes && node.lanes->has_timers &&
-        sends_to(id, [](const PlanNode& later) {
+        sends_to(id, kWithLookups, [](const PlanNode& later) {
           return later.depends_on_order() && later.op != Operator::kLaneClock;
         })) {
       order_.inexact[id].reason =
@@ -129,7 +129,7 @@ class ReleasePlanner {
       part_of(id).releases = true;
     } else if (may_follow_stamps(id)) {
       follow(id, ReleaseRole::kFollowsStamps);
-    } else if (sends_to(id, &PlanNode::depends_on_order)) {
+    } else if (sends_to(id, kWithLookups, &PlanNode::depends_on_order)) {
       keep_own_time(id);
     } else if (leads_to(id, kLookupsWithinTask, &PlanNode::depends_on_order)) {
       follow(id, ReleaseRole::kFollowsTask);
@@ -151,8 +151,8 @@ class ReleasePlanner {
 
   bool may_follow_stamps(NodeId id) const {
     const PlanNode& node = plan_.nodes[id];
-    if (sends_to(id, node.traits.has_deadline ? NodeTest(depends_on_time)
-                                              : NodeTest(&PlanNode::depends_on_order))) {
+    if (node.traits.has_deadline ? sends_to(id, kAcrossTasks, depends_on_time)
+                                 : sends_to(id, kWithLookups, &PlanNode::depends_on_order)) {
       return true;
     }
     return part_of(id).holds &&

@@ -75,6 +75,12 @@ TEST(Graphs, WarnOfAnInputThatExpiryCannotFollow) {
   }
 }
 
+// The results of timers are counted in a table, which a stream of another input looks up.
+TEST(Graphs, FireTimersBeforeALaterLookup) {
+  Checker(compare_with_reference)
+      .expect_to_pass(generate_graph(421299612, 96), draw_run(421299612, Mode::kReplay));
+}
+
 // Each of its tasks has an empty table that expires, and lags by more than a day.
 TEST(Graphs, StartBehindALongLag) {
   Checker(compare_with_reference)

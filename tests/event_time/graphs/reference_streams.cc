@@ -226,7 +226,10 @@ Output call_keyed_function(const Step& step) {
   if (step.node.keying == Keying::kBroadcast && !apply_broadcast(events)) {
     output.certainty = Certainty::kNothing;
   }
-  for (const Event& event : events) {
+  for (Event& event : events) {
+    if (step.node.keying == Keying::kThreeInputs && event.is_second) {  // in two branches
+      event.path = extend_path(event.path, std::to_string(event.key.back() % 2));
+    }
     keys.try_emplace(event.key, step, event.key, output.events).first->second.receive(event);
   }
   for (auto& [key, function] : keys) {

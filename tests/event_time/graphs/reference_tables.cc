@@ -42,7 +42,9 @@ class TableRow {
     const Millis due = row_.time + ttl + step_.timing.expiry_lag.value_or(0);
     const Millis end = step_.timing.end;
     const bool was_overdue = due <= end && Moment{due} < row_.moment;
-    if (!step_.timing.expiry_lag.has_value() || was_overdue) {
+    // A result that is released in the same millisecond comes first only within one task.
+    const bool is_tied = Moment{due} == moment;
+    if (!step_.timing.expiry_lag.has_value() || was_overdue || is_tied) {
       output_.certainty = Certainty::kNothing;
     }
     if (due <= end && Moment{due} <= moment) {
@@ -153,7 +155,7 @@ Output suppress_updates(const Step& step) {
         if (!std::exchange(has_row, first->value.has_value()) && !has_row) {
           output.certainty = Certainty::kFinalRows;
         }
-        // Two operators release something in one millisecond, in an order that their tasks decide.
+        // A result that is released in the same millisecond comes first only within one task.
         if (std::exchange(is_held, true) && first->moment == result.moment &&
             result.moment != kEndOfInput) {
           output.certainty = Certainty::kFinalRows;
