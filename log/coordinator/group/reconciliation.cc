@@ -63,26 +63,6 @@ void forget_unused_regexes(GroupUpdate& update) {
   std::erase_if(group.regex_checks, [&](const auto& one) { return !group.uses_regex(one.first); });
 }
 
-void update_target(GroupUpdate& update, const GroupSettings& settings) {
-  const ModernGroup& group = update.group();
-  const TargetEpoch last = group.get<TargetEpoch>();
-  const std::int64_t interval_ms = group.type() == GroupType::kShare
-                                       ? settings.share_assignment_interval_ms
-                                       : settings.consumer_assignment_interval_ms;
-  const std::int64_t age_ms = update.now().wall - std::max<Timestamp>(last.timestamp, 0);
-  // The first member of an empty group does not wait. A negative age is from another node's clock.
-  const bool is_recent = last.timestamp > 0 && age_ms >= 0 && age_ms < interval_ms &&
-                         !group.all<MemberTarget>().empty();
-  if (last.epoch >= group.epoch() || is_recent) {
-    return;
-  }
-  for (auto& [member_id, partitions] :
-       compute_target(group, assignable_topics(group, update.groups().host()))) {
-    update.put(member_id, MemberTarget{std::move(partitions)});
-  }
-  update.put("", TargetEpoch{group.epoch(), update.now().wall});
-}
-
 // The target can be older than the member's subscription.
 PartitionSet subscribed_target(const GroupUpdate& update, const std::string& member_id) {
   const ModernGroup& group = update.group();
@@ -99,6 +79,34 @@ PartitionSet subscribed_target(const GroupUpdate& update, const std::string& mem
   std::erase_if(target,
                 [&ids](const auto& partition) { return !ids.contains(partition.topic_id); });
   return target;
+}
+
+// Such a consumer loses them at once. Only a new epoch fences its commits if it misses that response.
+bool has_unsubscribed_target(const GroupUpdate& update, const std::string& member_id) {
+  return update.group().type() == GroupType::kConsumer &&
+         subscribed_target(update, member_id) !=
+             update.group().get<MemberTarget>(member_id).partitions;
+}
+
+void update_target(GroupUpdate& update, const std::string& heard_from,
+                   const GroupSettings& settings) {
+  const ModernGroup& group = update.group();
+  const TargetEpoch last = group.get<TargetEpoch>();
+  const std::int64_t interval_ms = group.type() == GroupType::kShare
+                                       ? settings.share_assignment_interval_ms
+                                       : settings.consumer_assignment_interval_ms;
+  const std::int64_t age_ms = update.now().wall - std::max<Timestamp>(last.timestamp, 0);
+  // The first member of an empty group does not wait. A negative age is from another node's clock.
+  const bool is_recent = last.timestamp > 0 && age_ms >= 0 && age_ms < interval_ms &&
+                         !group.all<MemberTarget>().empty();
+  if (last.epoch >= group.epoch() || (is_recent && !has_unsubscribed_target(update, heard_from))) {
+    return;
+  }
+  for (auto& [member_id, partitions] :
+       compute_target(group, assignable_topics(group, update.groups().host()))) {
+    update.put(member_id, MemberTarget{std::move(partitions)});
+  }
+  update.put("", TargetEpoch{group.epoch(), update.now().wall});
 }
 
 bool may_own_any(const std::optional<PartitionSet>& owned, const PartitionEpochs& partitions) {
@@ -168,7 +176,7 @@ void reconcile_member(GroupUpdate& update, const std::string& member_id, MemberM
                            old->regex != member.regex || old->assignor != member.assignor;
   update.put(member_id, std::move(member));
   update_group_epoch(update, has_changed ? EpochChange::kAlways : EpochChange::kIfTopicsChanged);
-  update_target(update, settings);
+  update_target(update, member_id, settings);
 
   const MemberAssignment& current = group.get<MemberAssignment>(member_id);
   const bool is_settled = current.state == MemberState::kStable && !has_changed &&

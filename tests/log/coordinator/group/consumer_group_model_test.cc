@@ -379,9 +379,12 @@ TEST(ConsumerGroupModel, NoPartitionHasTwoOwnersAndTheGroupConverges) {
 }
 
 TEST(ConsumerGroupModel, AMemberCannotCommitAPartitionThatALostResponseHasWithdrawn) {
-  Model model(536'089'530);
-  model.run();
-  EXPECT_GT(model.fenced, 0U);
+  // With the second seed, it has unsubscribed within the assignment interval.
+  for (const std::uint64_t seed : {536'089'530U, 106'901'643U}) {
+    Model model(seed);
+    model.run();
+    EXPECT_GT(model.fenced, 0U) << seed;
+  }
 }
 
 }  // namespace
