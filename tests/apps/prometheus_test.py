@@ -170,10 +170,18 @@ class Scenarios(metrics_test.MetricsCase):
                        for series in json.load(response)["data"]["result"])
 
     def until(self, *names, repeat=lambda: None):
-        """Repeats an action until these queries have returned data."""
+        """Repeats an action until these queries have returned data.
+
+        A query that has returned data is not sent again. A sample has the time at which its scrape began, so a slow
+        scrape changes the result for a time that has already been queried.
+        """
         deadline = time.monotonic() + TIMEOUT
-        while names := [name for name in names if not self.returns(*self.queries[name])]:
-            self.assertLess(time.monotonic(), deadline, f"no data: {names}")
+        while True:
+            self.returned.update([name for name in names
+                                  if name not in self.returned and self.returns(*self.queries[name])])
+            if not (missing := [name for name in names if name not in self.returned]):
+                return
+            self.assertLess(time.monotonic(), deadline, f"no data: {missing}")
             repeat()
             time.sleep(0.5)
 
@@ -276,6 +284,7 @@ class Scenarios(metrics_test.MetricsCase):
 
     def test_each_query_returns_data(self):
         self.queries = queries()
+        self.returned = set()
         self.addresses = self.start_nodes(3)
         jobs = {"server": [self.prepare_server()], "cluster": list(self.addresses.values())}
         self.data = os.path.join(self.folder, "broken")
