@@ -21,6 +21,7 @@ namespace {
 
 using std::chrono::hours;
 using std::chrono::microseconds;
+using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 using ::testing::HasSubstr;
@@ -447,19 +448,85 @@ std::vector<Row> digits_of_one_hour() {
   return rows;
 }
 
+// The last row of each user and hour, when the hour ends.
+Rows last_of_each_hour(StreamBuilder& builder) {
+  return builder.from(kRows, &Row::at)
+      .group_by(&Row::user)
+      .windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
+      .emit(Emit::kOnClose)
+      .reduce("last", [](const Row& /*earlier*/, const Row& row) { return row; })
+      .to_stream()
+      .select_key(&Row::user)
+      .assume_partitioned();
+}
+
+Rows under_one_key(const Rows& rows) {
+  return rows.map([](const Row& row) { return std::pair(Text("all"), row); });
+}
+
 TEST_P(ReportedCases, WindowsThatCloseTogetherAreRegroupedInTheOrderOfTheirKeys) {
   const auto program = [](StreamBuilder& builder) {
-    write_digits(builder.from(kRows, &Row::at)
-                     .group_by(&Row::user)
-                     .windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
-                     .emit(Emit::kOnClose)
-                     .reduce("last", [](const Row& /*earlier*/, const Row& row) { return row; })
-                     .to_stream()
-                     .map([](const Row& row) { return std::pair(Text("all"), row); }));
+    write_digits(under_one_key(last_of_each_hour(builder)));
   };
   EXPECT_THAT(results_of({program, {{kRows.name, digits_of_one_hour()}}, &Row::shop, true}),
               UnorderedElementsAre("all 123456789"));
   EXPECT_THAT(logged(), Not(HasSubstr("simultaneous")));
+}
+
+TEST_P(ReportedCases, WindowsThatCloseTogetherRejoinAfterARepartitionBranchByBranch) {
+  const auto program = [](StreamBuilder& builder) {
+    const Rows rows = under_one_key(last_of_each_hour(builder));
+    const Rows even = rows.filter([](const Row& row) { return row.n % 2 == 0; }).repartition("z");
+    const Rows odd = rows.filter([](const Row& row) { return row.n % 2 == 1; }).repartition("a");
+    write_digits(odd.merge(even));
+  };
+  EXPECT_THAT(results_of({program, {{kRows.name, digits_of_one_hour()}}, &Row::shop, true}),
+              UnorderedElementsAre("all 246813579"));
+}
+
+// The updates of a count of hourly results. Those of "a" have the timestamps 08:00 and 09:00, and
+// are due at 09:00 and 10:00. After a repartition, the time of the count lags by that hour.
+Case hours_counted(bool repartitions, auto finish) {
+  const auto program = [repartitions, finish](StreamBuilder& builder) {
+    const Rows rows = last_of_each_hour(builder);
+    finish((repartitions ? rows.repartition("users") : rows).group_by_key().count("hours"))
+        .to_stream()
+        .flat_map_values([](const std::optional<Number>& count) {
+          return std::vector<Number>(count.has_value() ? 1 : 0, count.value_or(0));
+        })
+        .to(kOut);
+  };
+  const std::vector<Row> rows{
+      {"a", "x", 1, kEight}, {"a", "x", 1, kEight + hours(1)}, {"b", "x", 1, kEight + hours(5)}};
+  return {program, {{kRows.name, rows}}};
+}
+
+TEST_P(ReportedCases, AResultPrecedesAnExpiryOfItsMillisecondOnlyWithinATask) {
+  const auto expiring = [](bool repartitions, milliseconds ttl) {
+    return results_of(hours_counted(repartitions, [ttl](const Table<Text, Number>& counts) {
+      return counts.expire_after(ttl).every_update();
+    }));
+  };
+  const auto result_first = UnorderedElementsAre("a 1", "a 2", "b 1");
+  const auto expiry_first = UnorderedElementsAre("a 1", "a 1", "b 1");
+  EXPECT_THAT(expiring(false, hours(2)), result_first);
+  EXPECT_THAT(expiring(false, hours(2) - milliseconds(1)), expiry_first);
+  EXPECT_THAT(expiring(true, hours(1)), expiry_first);
+  EXPECT_THAT(expiring(true, hours(1) + milliseconds(1)), result_first);
+}
+
+TEST_P(ReportedCases, AResultPrecedesATimeLimitOfItsMillisecondOnlyWithinATask) {
+  const auto limited = [](bool repartitions, milliseconds limit) {
+    return results_of(hours_counted(repartitions, [limit](const Table<Text, Number>& counts) {
+      return counts.suppress(Suppressed::until_time_limit(limit).named("limit"));
+    }));
+  };
+  const auto result_first = UnorderedElementsAre("a 2", "b 1");
+  const auto limit_first = UnorderedElementsAre("a 1", "a 2", "b 1");
+  EXPECT_THAT(limited(false, hours(1)), result_first);
+  EXPECT_THAT(limited(false, hours(1) - milliseconds(1)), limit_first);
+  EXPECT_THAT(limited(true, hours(1)), limit_first);
+  EXPECT_THAT(limited(true, hours(1) + milliseconds(1)), result_first);
 }
 
 TEST_P(ReportedCases, TheResultsOfOneRecordKeepTheirOrderAcrossPartitions) {
