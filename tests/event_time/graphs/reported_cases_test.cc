@@ -540,6 +540,28 @@ TEST_P(ReportedCases, TheResultsOfOneRecordKeepTheirOrderAcrossPartitions) {
   EXPECT_THAT(results_of(two_visits(program)), UnorderedElementsAre("all 729418365"));
 }
 
+TEST_P(ReportedCases, RecordsOfOneKeyAndTimeKeepTheirOrderWhenTheyAreReleased) {
+  const auto program = [](StreamBuilder& builder) {
+    const auto others = builder.from(kOthers, &Row::at).group_by(&Row::shop);
+    const auto left = [](const Row& row, const Row& /*other*/) { return row; };
+    write_digits(under_one_key(builder.from(kRows, &Row::at)
+                                   .group_by(&Row::shop)
+                                   .join_asof("last", others, hours(1), left, Grace{seconds(1)})
+                                   .select_key(&Row::user)
+                                   .distinct("seen", hours(1))));
+  };
+  std::vector<Row> rows = digits_of_one_hour();
+  for (Row& row : rows) {
+    row.shop = "x";
+    row.at = kEight;
+  }
+  const Row other{"a", "x", 0, kEight - seconds(1)};
+  EXPECT_THAT(
+      results_of({program, {{kRows.name, rows}, {kOthers.name, {other}}}, &Row::shop, true}),
+      UnorderedElementsAre("all 729418365"));
+  EXPECT_THAT(logged(), Not(HasSubstr("simultaneous")));
+}
+
 std::string name_of(const ::testing::TestParamInfo<Way>& way) {
   return Texts{"FileWithOneThread", "FileWithFourThreads", "OnePartition", "FourPartitions"}.at(
       way.index);
