@@ -1,4 +1,5 @@
 """Three Weir nodes lose nothing while they are killed, paused and restarted under a foreign client and a pipeline."""
+import itertools
 import json
 import pathlib
 import signal
@@ -10,6 +11,11 @@ from shop import Shop
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "apps"))
 from nodes import Nodes
+
+
+def first_differences(actual, expected):
+    """A complete difference of such long lists would take minutes."""
+    return [pair for pair in itertools.zip_longest(actual, expected) if pair[0] != pair[1]][:10]
 
 
 class Replication(Shop):
@@ -62,10 +68,11 @@ class Replication(Shop):
         count = len(result["acknowledged"])
         # Number n is the only record at offset n // 3 of partition n % 3.
         expected = [[number, number // 3] for number in range(count)]
-        self.assertTrue(sorted(result["acknowledged"]) == expected, "an acknowledgement has the wrong offset")
         for partition in range(3):
-            self.assertTrue(result["plain"][partition] == expected[partition::3], f"plain-{partition} differs")
+            self.assertEqual(first_differences(result["plain"][partition], expected[partition::3]), [], "the log")
             self.assertEqual([number for number, _ in result["atomic"][partition]], result["committed"])
+        acknowledged = sorted(result["acknowledged"], key=lambda pair: pair[0])
+        self.assertEqual(first_differences(acknowledged, expected), [], "the acknowledgements")
 
     def test_kills_pauses_and_a_rolling_restart(self):
         faults = [self.kill, self.pause, self.kill_all]
