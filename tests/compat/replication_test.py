@@ -71,7 +71,9 @@ class Replication(Shop):
         for partition in range(3):
             self.assertEqual(first_differences(result["plain"][partition], expected[partition::3]), [], "the log")
             self.assertEqual([number for number, _ in result["atomic"][partition]], result["committed"])
-        acknowledged = sorted(result["acknowledged"], key=lambda pair: pair[0])
+        # librdkafka reports no offset for a batch that timed out and was acknowledged by the success of a later one.
+        acknowledged = sorted([number, number // 3 if offset is None else offset]
+                              for number, offset in result["acknowledged"])
         self.assertEqual(first_differences(acknowledged, expected), [], "the acknowledgements")
 
     def test_kills_pauses_and_a_rolling_restart(self):
