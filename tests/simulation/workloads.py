@@ -121,6 +121,7 @@ class Pipeline(Workload):
         self.may_warn = (
             "takes each update of a table as a new event",
             "a join finds no row",
+            "a connected input does not lead to it",  # a window, and then a merge with another topic
             "receives simultaneous records",  # the generator does not declare that a function is commutative
             *(() if self.model["times_rise"] else ("late",)),
         )
