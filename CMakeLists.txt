@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(weir VERSION 0.7.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -24,23 +24,24 @@ option(WEIR_BUILD_COMPONENTS "Require, build and install every library (always, 
 option(WEIR_BUILD_FUZZERS "Build the fuzzers of tests/fuzz (clang only; preset fuzz)" OFF)
 option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" ON)
 option(WEIR_DEMO_ONLY "Build only the program of scripts/demo, and require only its packages (preset demo)" OFF)
+option(WEIR_SANITIZE "Instrument the libraries with AddressSanitizer and UBSan (clang only; preset asan)" OFF)
 option(WEIR_WERROR "Treat warnings as errors" OFF)
 
-set(CMAKE_CXX_STANDARD 23)  # the public headers need only C++20 (docs/adr/0005)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-  set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)  # the others: programs, examples, debug
+  set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)  # the others: libraries, programs, parquet, examples, debug
 endif()
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-# The static libraries can be linked into a shared one. Programs get -fPIC too, not -fPIE, because they share the
-# libraries' precompiled header. Without the second flag, g++ would stop inlining exported functions.
-add_compile_options(-fPIC -fno-semantic-interposition)
+# Programs get -fPIC too, not -fPIE, because they share the libraries' precompiled header. Without the other options,
+# g++ would stop inlining exported functions, and each library would export its inline functions.
+add_compile_options(-fPIC -fno-semantic-interposition -fvisibility-inlines-hidden)
 
 set(weir_required "")  # the argument of find_package for what only the optional components need
 set(weir_is_on_demand FALSE)
@@ -54,7 +55,10 @@ endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
+include(CheckCompiler)
 include(Dependencies)
+include(Sanitizers)
+include(SharedLibraries)
 include(BuildSpeed)
 include(Warnings)
 include(WeirLibrary)
@@ -62,11 +66,12 @@ if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
   include(Checks)
 endif()
 
-weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers weir_utf8proc::utf8proc)
+weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers weir_utf8proc::utf8proc
+  weir_isal::isal stdc++exp)
 weir_library(log DEPENDS runtime
   EXCLUDE "/log/(s3|client/kafka|(cluster|server)/[a-z]+)/[^/]*$|/(kafka_backend|server|shared_log|backup_client|group_admin|log_monitor|cluster_admin|cluster_options|s3[a-z_]*)\\.h$"
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4 PkgConfig::weir_xxhash
-  $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+  OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
 weir_messages(log log/format/protocol/requests.schema)
 weir_messages(log log/format/protocol/records.schema)

@@ -1,10 +1,20 @@
 # What makes the build short (docs/adr/0008).
 
-# The interpreter that has the tests' packages, such as python3-kafka: that beside the compiler, which in a conda
-# environment is the environment's, and otherwise Debian's own.
-cmake_path(GET CMAKE_CXX_COMPILER PARENT_PATH weir_compiler_dir)
-find_program(WEIR_PYTHON NAMES python3 PATHS ${weir_compiler_dir} /usr/bin NO_DEFAULT_PATH)
-find_program(WEIR_PYTHON NAMES python3 REQUIRED)
+set(weir_cache "$ENV{XDG_CACHE_HOME}")
+if(NOT weir_cache)
+  set(weir_cache "$ENV{HOME}/.cache")
+endif()
+# scripts/setup installs the tests' packages into this environment. A conda environment has them itself.
+set(Python3_FIND_STRATEGY LOCATION)
+set(Python3_FIND_UNVERSIONED_NAMES FIRST)
+block(PROPAGATE WEIR_PYTHON)
+  if(WEIR_BUILD_TESTS AND EXISTS ${weir_cache}/weir/python/bin/python3)
+    set(Python3_EXECUTABLE ${weir_cache}/weir/python/bin/python3)
+  endif()
+  find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
+  set(WEIR_PYTHON ${Python3_EXECUTABLE})
+endblock()
+
 # A project that fetches Weir does not edit it, so it gets the shortest full build.
 set(weir_group_files 0)
 if(NOT PROJECT_IS_TOP_LEVEL)
@@ -16,7 +26,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_
 # The build type of the preset local (docs/adr/0056).
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL Local)
   set(weir_is_local TRUE)
-  add_link_options(LINKER:--version-script=${PROJECT_SOURCE_DIR}/cmake/local_symbols.map)
+  add_link_options(${weir_hide_templates})
   install(CODE [[message(FATAL_ERROR "The preset local leaves most of Weir unoptimized, so it cannot be installed. "
                                      "Use the preset release, as docs/guide/install.md describes.")]] ALL_COMPONENTS)
 endif()
@@ -32,7 +42,7 @@ if(PROJECT_IS_TOP_LEVEL)
   add_compile_options("$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
   include(CheckLinkerFlag)
   set(weir_mold_options -fuse-ld=mold)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     list(APPEND weir_mold_options -fno-link-libatomic)  # mold 2.40 cannot parse the linker script that g++ adds
   endif()
   check_linker_flag(CXX "${weir_mold_options}" WEIR_HAS_MOLD)
@@ -54,17 +64,11 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR MATCHES "Ninja")
   endif()
   set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${weir_compilers})
   set(CMAKE_JOB_POOL_COMPILE compilers)
-
-  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address,undefined")
-    # ccache 4.7 knows only this older name of -fsanitize-ignorelist. The relative path lets clones share its results.
-    file(RELATIVE_PATH weir_ubsan_ignore ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/scripts/ubsan.ignore)
-    add_compile_options(-fsanitize-blacklist=${weir_ubsan_ignore})
-  endif()
 endif()
 
 # The library sources that the program of scripts/demo does not need, and exceptions to that. WEIR_DEMO_ONLY omits them.
-# Other builds keep them in separate groups, so that local finds the demo's groups in ccache. If the demo fails to link,
-# add the file that defines the missing symbol to the exceptions.
+# The preset local keeps them in separate groups, so that it finds the demo's groups in ccache. If the demo fails to
+# link, add the file that defines the missing symbol to the exceptions.
 set(weir_unused_by_demo
   "^log/(inspect|backup)/" "^log/client/embedded/(log_erasure|log_repair|bucket_takeover)"
   "^log/format/protocol/(frame|requests|backup_messages)"
@@ -93,6 +97,7 @@ endfunction()
 # weir_compile_fast(TARGET): with the headers of cmake/precompiled.h, compiled once, by the first library, in
 # groups of source files, and optimized as cmake/Optimization.cmake says. Call it last.
 function(weir_compile_fast target)
+  target_compile_options(${target} PRIVATE ${weir_sanitizer_options})
   weir_compile_in_groups(${target} BY_TEMPERATURE)
   if(NOT WEIR_PRECOMPILE)
     return()
@@ -118,19 +123,14 @@ function(weir_compile_program target)
   target_precompile_headers(${target} REUSE_FROM weir_program_header)
 endfunction()
 
-# weir_mix_in_optimized(TARGET UNIT...): what the hot units need in the build type Local, whose other units have -O0.
-function(weir_mix_in_optimized target)
-  # Both compilers refuse a header that was precompiled at -O0. For clang, it differs only in two predefined macros.
+# weir_mix_in_optimized(UNIT...): what the hot units need in the build type Local, whose other units have -O0. Both
+# compilers refuse a header that was precompiled at -O0. For clang, it differs only in two predefined macros.
+function(weir_mix_in_optimized)
   if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
     set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -Xclang -fno-validate-pch)
   else()
     set_property(SOURCE ${ARGN} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
   endif()
-  # The linker keeps the first copy of each template, so every program gets these objects before all libraries.
-  foreach(unit IN LISTS ARGN)
-    string(REGEX MATCH "/[^/]+/[^/]+$" name ${unit})
-    target_link_options(${target} INTERFACE $<BUILD_INTERFACE:$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,${name}>>)
-  endforeach()
 endfunction()
 
 # weir_compile_in_groups(TARGET [BY_TEMPERATURE]): its .cc files together, as scripts/compile_groups.py puts them.
@@ -150,7 +150,9 @@ function(weir_compile_in_groups target)
     set(is_unused FALSE)
     if(BY_TEMPERATURE IN_LIST ARGN AND weir_has_temperatures)
       weir_temperature_of(temperature ${source})
-      weir_is_unused_by_demo(is_unused ${source})
+      if(weir_is_local)
+        weir_is_unused_by_demo(is_unused ${source})
+      endif()
     endif()
     if(NOT is_unused)
       list(APPEND ${temperature}_sources ${source})
@@ -159,17 +161,14 @@ function(weir_compile_in_groups target)
     endif()
   endforeach()
   # The linker keeps the first copy of each template, so the most optimized objects come first.
-  foreach(temperature all hot warm cold)
+  foreach(temperature all hot cold)
     foreach(part ${temperature} ${temperature}_rest)
       if(${part}_sources)
         weir_group_sources(groups ${target}/${part} ${${part}_sources})
         set_property(SOURCE ${groups} APPEND PROPERTY COMPILE_OPTIONS ${weir_${temperature}_options})
-        if(-Os IN_LIST weir_${temperature}_options)
-          set_property(SOURCE ${groups} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
-        endif()
         list(APPEND others ${groups})
         if(weir_is_local AND temperature STREQUAL hot)
-          weir_mix_in_optimized(${target} ${groups})
+          weir_mix_in_optimized(${groups})
         endif()
       endif()
     endforeach()

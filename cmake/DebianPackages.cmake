@@ -1,5 +1,5 @@
-# The Debian packages (docs/guide/install.md): the install components `programs` and `service` are weir,
-# `examples` is weir-examples, and `development` is libweir-dev.
+# The Debian packages (docs/guide/install.md). The install component `libraries` is libweirX.Y, `development` is
+# libweir-dev, `programs` and `service` are weir, `parquet` is weir-parquet, and `examples` is weir-examples.
 
 # weir_package_file(COMPONENT SOURCE DESTINATION [install option...]): a file that only the package contains.
 function(weir_package_file component source destination)
@@ -20,25 +20,31 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
   OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 
-set(CPACK_COMPONENTS_ALL development)
+# The libraries have no stable interface, so every package needs those of its own version.
+set(libraries "libweir${weir_release} (= ${PROJECT_VERSION})")
+set(CPACK_COMPONENTS_ALL libraries development)
+set(CPACK_DEBIAN_LIBRARIES_PACKAGE_NAME libweir${weir_release})
+set(CPACK_DEBIAN_LIBRARIES_PACKAGE_SECTION libs)
+set(CPACK_DEBIAN_LIBRARIES_DESCRIPTION "The shared libraries.")
+set(CPACK_DEBIAN_LIBRARIES_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_LIBRARIES_PACKAGE_DEPENDS tzdata)
+weir_package_file(libraries LICENSE ${CMAKE_INSTALL_DATADIR}/doc/libweir${weir_release}/copyright)
+if(TARGET weir_console)
+  weir_package_file(libraries apps/lib/console/web/third_party_licenses.txt
+    ${CMAKE_INSTALL_DATADIR}/doc/libweir${weir_release}/third_party_licenses.txt)
+endif()
+
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libweir-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "C++20 headers, static libraries, and CMake and pkg-config files.")
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "C++23 headers, and CMake and pkg-config files.")
 # What weirConfig.cmake looks for.
 string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libbz2-dev "libcurl4-openssl-dev | libcurl-dev"
-  libexpat1-dev libfmt-dev liblz4-dev liblzma-dev libpcre2-dev libpq-dev libprotobuf-dev librdkafka-dev libre2-dev
-  librocksdb-dev libsimdjson-dev libsnappy-dev libssl-dev libtbb-dev libutf8proc-dev libxxhash-dev libzstd-dev
-  nlohmann-json3-dev pkg-config tzdata zlib1g-dev)
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "cmake, g++, weir")
+  ${libraries} libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libfmt-dev nlohmann-json3-dev)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "pkg-config, weir")
 # Before 0.3, these files were in the package weir.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_REPLACES "weir (<< 0.3.0)")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_BREAKS "weir (<< 0.3.0)")
 weir_package_file(development LICENSE ${CMAKE_INSTALL_DATADIR}/doc/libweir-dev/copyright)
-if(TARGET weir_console)
-  weir_package_file(development apps/lib/console/web/third_party_licenses.txt
-    ${CMAKE_INSTALL_DATADIR}/doc/libweir-dev/third_party_licenses.txt)
-endif()
 
 if(WEIR_BUILD_APPS)
   list(APPEND CPACK_COMPONENTS_ALL programs service examples)
@@ -48,12 +54,10 @@ if(WEIR_BUILD_APPS)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME weir)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_PROGRAMS_DESCRIPTION "The weir command, and a systemd service that serves Kafka clients.")
-  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SHLIBDEPS ON)
   # systemd provides systemd-sysusers.
-  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_DEPENDS "systemd-standalone-sysusers | systemd-sysusers, tzdata")
-  # An upgrade from 0.2 keeps the headers and libraries through this recommendation.
-  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_RECOMMENDS "ca-certificates, libweir-dev")
-  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SUGGESTS weir-examples)
+  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_DEPENDS "${libraries}, systemd-standalone-sysusers | systemd-sysusers")
+  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_RECOMMENDS ca-certificates)
+  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SUGGESTS "libweir-dev, weir-examples, weir-parquet")
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
   list(TRANSFORM CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA PREPEND ${PROJECT_SOURCE_DIR}/cmake/debian/)
   weir_package_file(programs LICENSE ${CMAKE_INSTALL_DATADIR}/doc/weir/copyright)
@@ -65,15 +69,21 @@ if(WEIR_BUILD_APPS)
   set(CPACK_DEBIAN_EXAMPLES_PACKAGE_NAME weir-examples)
   set(CPACK_DEBIAN_EXAMPLES_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_EXAMPLES_DESCRIPTION "The sample programs, such as word_count and nexmark.")
-  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_SHLIBDEPS ON)
-  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_DEPENDS tzdata)
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_DEPENDS ${libraries})
   set(CPACK_DEBIAN_EXAMPLES_PACKAGE_RECOMMENDS weir)
   # Before 0.4, these programs were in the package weir.
   set(CPACK_DEBIAN_EXAMPLES_PACKAGE_REPLACES "weir (<< 0.4.0)")
   set(CPACK_DEBIAN_EXAMPLES_PACKAGE_BREAKS "weir (<< 0.4.0)")
   weir_package_file(examples LICENSE ${CMAKE_INSTALL_DATADIR}/doc/weir-examples/copyright)
-  weir_package_file(examples apps/lib/console/web/third_party_licenses.txt
-    ${CMAKE_INSTALL_DATADIR}/doc/weir-examples/third_party_licenses.txt)
+endif()
+
+if(TARGET weir-parquet)
+  list(APPEND CPACK_COMPONENTS_ALL parquet)
+  set(CPACK_DEBIAN_PARQUET_PACKAGE_NAME weir-parquet)
+  set(CPACK_DEBIAN_PARQUET_PACKAGE_SECTION database)
+  set(CPACK_DEBIAN_PARQUET_DESCRIPTION "Lets the weir command and programs read and write Parquet.")
+  set(CPACK_DEBIAN_PARQUET_PACKAGE_DEPENDS ${libraries})
+  weir_package_file(parquet LICENSE ${CMAKE_INSTALL_DATADIR}/doc/weir-parquet/copyright)
 endif()
 
 include(CPack)

@@ -1,6 +1,6 @@
 # Every third-party package in one place. RocksDB is found last: its config puts modules for TBB, zstd
 # and lz4 on CMAKE_MODULE_PATH that change what later calls find.
-include(${CMAKE_CURRENT_LIST_DIR}/ImportLibrary.cmake)
+include(ImportLibrary)
 # CMake finds the packages of an active conda environment through PATH. One without RocksDB, such as base, was not made
 # for Weir, and its fmt or zstd must not be mixed with the system's libraries unless the user names it as a prefix.
 if(PROJECT_IS_TOP_LEVEL AND IS_DIRECTORY "$ENV{CONDA_PREFIX}")
@@ -20,10 +20,7 @@ find_package(TBB REQUIRED)
 if(NOT TARGET protobuf::libprotobuf)
   find_package(Protobuf CONFIG QUIET NO_SYSTEM_ENVIRONMENT_PATH)
 endif()
-if(Protobuf_CONFIG)
-  set(weir_protobuf_mode CONFIG)
-else()
-  set(weir_protobuf_mode "")
+if(NOT Protobuf_CONFIG)
   find_package(Protobuf REQUIRED)
 endif()
 find_package(nlohmann_json 3.11 REQUIRED)
@@ -37,8 +34,9 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(weir_lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(weir_xxhash REQUIRED IMPORTED_TARGET libxxhash)
 weir_import_library(utf8proc utf8proc.h)
+weir_import_library(isal isa-l/crc.h)
+find_package(OpenSSL 3 REQUIRED)
 if(NOT WEIR_DEMO_ONLY)
-  find_package(OpenSSL 3 REQUIRED)
   pkg_check_modules(weir_rdkafka REQUIRED IMPORTED_TARGET rdkafka>=2.0.2)
   # On Debian 13, pkg-config needs most of a minute for RE2's dependencies on Abseil. Weir calls none of them.
   weir_import_library(re2 re2/re2.h)

@@ -1,10 +1,8 @@
 # The install rules of the programs. apps/CMakeLists.txt includes this file after it has defined them.
-include(DebugInformation)
 
-# Only the tool keeps its symbol table, so that a server's stack traces have names.
-weir_install_program(weir programs --strip-debug)
+weir_install_program(weir programs)
 foreach(sample averages chat_sessions console_demo nexmark orders word_count)
-  weir_install_program(${sample} examples --strip-all)
+  weir_install_program(${sample} examples EXCLUDE_FROM_ALL)
 endforeach()
 
 # The tool prints its own completion scripts, and the help that becomes its man page.

@@ -32,32 +32,27 @@ if(TARGET weir_main)
   list(APPEND weir_optional_components main)
 endif()
 
-include(DebugInformation)
 include(PkgConfigFiles)
 weir_pkg_config_file(weir_weir)
-set(weir_libraries "")
-add_custom_target(weir_libraries)  # what the component development installs
-get_directory_property(weir_targets BUILDSYSTEM_TARGETS)
-if(WEIR_BUILD_APPS)
-  list(APPEND weir_targets weir_cli weir_cli_base)
-endif()
-foreach(target IN LISTS weir_targets)
-  get_target_property(type ${target} TYPE)
-  get_target_property(exported_name ${target} EXPORT_NAME)
-  if(type STREQUAL STATIC_LIBRARY AND exported_name)
-    list(APPEND weir_libraries weir::${exported_name})
-    add_dependencies(weir_libraries ${target})
-    weir_strip_library(${target})
-    weir_pkg_config_file(${target})
-  endif()
+get_property(weir_libraries GLOBAL PROPERTY WEIR_INSTALLED_LIBRARIES)
+foreach(target IN LISTS weir_libraries)
+  weir_pkg_config_file(${target})
 endforeach()
+list(TRANSFORM weir_libraries REPLACE "^weir_" "weir::")
+
+# CMake removes its own run path from a program that the user installs, and keeps this one.
+target_link_options(weir_runtime INTERFACE "$<INSTALL_INTERFACE:LINKER:-rpath,$<TARGET_FILE_DIR:weir::runtime>>")
+if(weir_libstdcxx)
+  install(FILES ${weir_libstdcxx} DESTINATION ${weir_library_dir} RENAME libstdc++.so.6 COMPONENT libraries)
+  weir_strip_installed(${weir_library_dir}/libstdc++.so.6 libraries)
+endif()
 
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
   ${PROJECT_BINARY_DIR}/weirConfig.cmake INSTALL_DESTINATION ${weir_package_dir})
-# Every release builds the programs of all earlier ones (tests/released).
+# The version that a project names is a minimum.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/weirConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/weirConfig.cmake ${PROJECT_BINARY_DIR}/weirConfigVersion.cmake
-        ${PROJECT_SOURCE_DIR}/cmake/ImportLibrary.cmake ${PROJECT_SOURCE_DIR}/cmake/ChosenOptimization.cmake
+        ${PROJECT_SOURCE_DIR}/cmake/CheckCompiler.cmake ${PROJECT_SOURCE_DIR}/cmake/ChosenOptimization.cmake
         DESTINATION ${weir_package_dir})
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/apps/lib/console/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/weir

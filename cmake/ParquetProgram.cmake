@@ -1,9 +1,5 @@
 # weir-parquet, if Apache Arrow is found (docs/adr/0077). apps/CMakeLists.txt includes this file.
 
-set(weir_cache "$ENV{XDG_CACHE_HOME}")
-if(NOT weir_cache)
-  set(weir_cache "$ENV{HOME}/.cache")
-endif()
 set(WEIR_ARROW_WHEEL ${weir_cache}/weir/arrow/pyarrow CACHE PATH "The folder of an unpacked pyarrow wheel")
 
 # A conda environment that is merely on PATH has another C++ library.
@@ -16,7 +12,7 @@ elseif(wheel_libraries)
   add_library(${arrow} INTERFACE IMPORTED)
   target_include_directories(${arrow} INTERFACE ${WEIR_ARROW_WHEEL}/include)
   target_link_libraries(${arrow} INTERFACE ${wheel_libraries})
-  install(PROGRAMS ${wheel_libraries} DESTINATION ${CMAKE_INSTALL_LIBDIR}/weir COMPONENT parquet EXCLUDE_FROM_ALL)
+  install(PROGRAMS ${wheel_libraries} DESTINATION ${weir_library_dir} COMPONENT parquet)
 else()
   message(STATUS "Parquet is not available; run scripts/setup --parquet, or install Apache Arrow 25 or later")
   return()
@@ -27,7 +23,7 @@ add_executable(weir-parquet ${sources})
 weir_compile_fast(weir-parquet)
 target_include_directories(weir-parquet PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir-parquet PRIVATE weir::input_json ${arrow} weir_warnings)
-file(RELATIVE_PATH libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR}/weir)
-set_property(TARGET weir-parquet APPEND PROPERTY INSTALL_RPATH "$ORIGIN/${libraries}")
-# With Arrow, it would make every installation a fifth larger.
-install(TARGETS weir-parquet COMPONENT parquet EXCLUDE_FROM_ALL)
+if(arrow STREQUAL weir_arrow_wheel)  # its libraries are installed
+  set_target_properties(weir-parquet PROPERTIES INSTALL_RPATH_USE_LINK_PATH OFF)
+endif()
+weir_install_program(weir-parquet parquet)

@@ -1,18 +1,7 @@
 # pkg-config files, derived from the targets: weir.pc for weir::weir, and weir-NAME.pc for each library.
 
-# The pkg-config module of each third-party target, or its linker option if it has none.
-set(weir_pkg_config_names
-  Boost::headers= BZip2::BZip2=-lbz2 CURL::libcurl=libcurl EXPAT::EXPAT=expat fmt::fmt=fmt LibLZMA::LibLZMA=liblzma
-  nlohmann_json::nlohmann_json=nlohmann_json OpenSSL::Crypto=libcrypto OpenSSL::SSL=libssl PkgConfig::weir_libpq=libpq
-  PkgConfig::weir_lz4=liblz4 PkgConfig::weir_pcre2=libpcre2-8 PkgConfig::weir_rdkafka=rdkafka weir_re2::re2=-lre2
-  PkgConfig::weir_xxhash=libxxhash protobuf::libprotobuf=protobuf RocksDB::rocksdb-shared=rocksdb
-  simdjson::simdjson=simdjson Snappy::snappy=-lsnappy TBB::tbb=tbb Threads::Threads=-pthread
-  weir_utf8proc::utf8proc=-lutf8proc ZLIB::ZLIB=zlib zstd::libzstd_shared=libzstd)
-if(Iconv_IS_BUILT_IN)
-  list(APPEND weir_pkg_config_names Iconv::Iconv=)
-else()
-  list(APPEND weir_pkg_config_names Iconv::Iconv=-liconv)
-endif()
+# The pkg-config module of each third-party target that public headers use, or its linker option if it has none.
+set(weir_pkg_config_names Boost::headers= fmt::fmt=fmt nlohmann_json::nlohmann_json=nlohmann_json Threads::Threads=-pthread)
 
 # weir_pkg_config_name(VARIABLE TARGET)
 function(weir_pkg_config_name variable target)
@@ -27,15 +16,21 @@ function(weir_pkg_config_name variable target)
   endif()
 endfunction()
 
-# weir_pkg_config_file(TARGET): writes and installs its file. The libraries are static, so no dependency is private.
+# weir_pkg_config_file(TARGET): writes and installs its file.
 function(weir_pkg_config_file target)
   get_property(links TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES)
   list(FILTER links EXCLUDE REGEX "BUILD_INTERFACE|^::@")
   list(TRANSFORM links REPLACE "^\\$<LINK_ONLY:(.*)>$" "\\1")
   get_property(options TARGET ${target} PROPERTY INTERFACE_LINK_OPTIONS)
   list(TRANSFORM options REPLACE "^LINKER:" "-Wl,")
+  get_property(definitions TARGET ${target} PROPERTY INTERFACE_COMPILE_DEFINITIONS)
+  list(TRANSFORM definitions PREPEND " -D")
   if(NOT target STREQUAL weir_weir)
     list(APPEND options "-L\${libdir}" -l${target})
+  endif()
+  if(target STREQUAL weir_runtime)  # every module requires it
+    list(APPEND options "-Wl,-rpath,\${libdir}")
+    list(APPEND definitions " -std=c++23")
   endif()
   set(modules "")
   foreach(link IN LISTS links)
@@ -46,14 +41,12 @@ function(weir_pkg_config_file target)
       list(APPEND modules ${name})
     endif()
   endforeach()
-  get_property(definitions TARGET ${target} PROPERTY INTERFACE_COMPILE_DEFINITIONS)
-  list(TRANSFORM definitions PREPEND " -D")
 
   # The prefix is relative to the file, because `cmake --install --prefix` and the packages choose it later.
   file(RELATIVE_PATH prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
   string(REGEX REPLACE "/$" "" prefix ${prefix})
   set(base "\${prefix}")
-  cmake_path(APPEND base ${CMAKE_INSTALL_LIBDIR} OUTPUT_VARIABLE libdir)
+  cmake_path(APPEND base ${weir_library_dir} OUTPUT_VARIABLE libdir)
   cmake_path(APPEND base ${CMAKE_INSTALL_INCLUDEDIR} OUTPUT_VARIABLE includedir)
   list(JOIN modules ", " modules)
   list(JOIN options " " options)

@@ -1,6 +1,8 @@
+include(InstallBinaries)
+
 # weir_library(NAME [DEPENDS folder...] [LINK_PUBLIC target...] [LINK_PRIVATE target...] [EXCLUDE regex])
 #
-# One call per top-level folder: static library weir::NAME from every .cc below NAME/, public headers
+# One call per top-level folder: the library weir::NAME from every .cc below NAME/, public headers
 # from NAME/include (each compiled alone by the target all_verify_interface_header_sets), install rules.
 function(weir_library name)
   cmake_parse_arguments(arg "" "EXCLUDE;BASE_DIR" "DEPENDS;LINK_PUBLIC;LINK_PRIVATE;SOURCES;HEADERS" ${ARGN})
@@ -22,18 +24,18 @@ function(weir_library name)
     endif()
     set(base_dirs ${PROJECT_SOURCE_DIR}/${name}/include)
   endif()
-  add_library(weir_${name} STATIC ${sources})
+  weir_add_library(weir_${name} ${sources})
   add_library(weir::${name} ALIAS weir_${name})
   set_target_properties(weir_${name} PROPERTIES EXPORT_NAME ${name} VERIFY_INTERFACE_HEADER_SETS ON)
   target_sources(weir_${name} PUBLIC FILE_SET HEADERS BASE_DIRS ${base_dirs} FILES ${headers})
   target_include_directories(weir_${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_compile_features(weir_${name} PUBLIC cxx_std_20)
+  target_compile_features(weir_${name} PUBLIC cxx_std_23)
   foreach(dependency IN LISTS arg_DEPENDS)
     target_link_libraries(weir_${name} PUBLIC weir::${dependency})
   endforeach()
   target_link_libraries(weir_${name} PUBLIC ${arg_LINK_PUBLIC} PRIVATE ${arg_LINK_PRIVATE} $<BUILD_INTERFACE:weir_warnings>)
   weir_compile_fast(weir_${name})
-  install(TARGETS weir_${name} EXPORT weirTargets FILE_SET HEADERS)
+  weir_install_library(weir_${name})
 endfunction()
 
 # weir_needs(COMPONENT TARGET...): leaves the calling file if a target is missing. A project that includes Weir then
@@ -86,7 +88,10 @@ function(weir_messages library schema)
   weir_is_unused_by_demo(is_unused ${folder}/${name}.cc)
   if(NOT WEIR_DEMO_ONLY OR NOT is_unused)
     target_sources(weir_${library} PRIVATE ${outputs})
-    set_property(SOURCE ${outputs} APPEND PROPERTY COMPILE_OPTIONS ${weir_warm_options})
+    weir_temperature_of(temperature ${folder}/${name}.cc)
+    if(temperature STREQUAL cold)
+      set_property(SOURCE ${outputs} APPEND PROPERTY COMPILE_OPTIONS ${weir_cold_options})
+    endif()
   endif()
   target_include_directories(weir_${library} SYSTEM PUBLIC $<BUILD_INTERFACE:${root}>)
 endfunction()

@@ -1,13 +1,6 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
-# The linker keeps the first copy of each template, and the tests' unoptimized copies would slow the libraries by half.
-# Unlike other linkers, mold accepts libraries before the objects that use them.
-if(WEIR_HAS_MOLD AND WEIR_TEST_OPTIONS)
-  string(REPLACE "<OBJECTS>" "" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
-  string(APPEND CMAKE_CXX_LINK_EXECUTABLE " <OBJECTS>")
-endif()
-
 # A test file instantiates several times as many templates as a file of a library, and a compiler has 2 GiB.
 if(WEIR_GROUP_FILES GREATER 32)
   set(WEIR_GROUP_FILES 32)
@@ -20,12 +13,12 @@ target_link_libraries(weir_test_options INTERFACE GTest::gmock GTest::gtest fmt:
 target_compile_options(weir_test_options INTERFACE ${WEIR_TEST_OPTIONS}
   $<$<CXX_COMPILER_ID:Clang>:-Wno-thread-safety -Wno-missing-braces -Wno-unused-lambda-capture>)
 # Relative to the project's root, where support/test_main.cc goes before any test.
-file(RELATIVE_PATH bin_dir ${PROJECT_SOURCE_DIR} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-target_compile_definitions(weir_test_options INTERFACE WEIR_TEST_DATA="tests/data" WEIR_BIN_DIR="${bin_dir}")
+target_compile_definitions(weir_test_options INTERFACE WEIR_TEST_DATA="tests/data")
 
 if(WEIR_PRECOMPILE)
   weir_test_header(weir_test_header <tests/support/precompiled.h> weir::runtime_testing)
   weir_test_header(weir_pipeline_test_header <tests/operators/support/precompiled.h> weir::testing)
+  target_compile_options(weir_pipeline_test_header PRIVATE ${weir_sanitizer_options})
 endif()
 
 # main() of every test program.
@@ -55,7 +48,7 @@ endif()
 if("simulation" IN_LIST WEIR_TEST_PARTS)
   # The simulator is optimized even where tests are not, because it runs hundreds of seeds.
   list(FILTER simulator_sources EXCLUDE REGEX "_test\\.cc$")
-  add_library(weir_simulator STATIC ${simulator_sources})
+  weir_add_library(weir_simulator ${simulator_sources})
   target_include_directories(weir_simulator PRIVATE ${PROJECT_SOURCE_DIR})
   target_compile_options(weir_simulator PRIVATE -O1)
   target_link_libraries(weir_simulator PUBLIC weir::server weir::runtime_testing PRIVATE TBB::tbb weir_warnings)

@@ -5,5 +5,5 @@ weir_needs(s3 CURL::libcurl EXPAT::EXPAT)
 file(GLOB s3_sources CONFIGURE_DEPENDS log/s3/*.cc)
 weir_library(s3 DEPENDS log SOURCES ${s3_sources} BASE_DIR log/include
   LINK_PRIVATE CURL::libcurl EXPAT::EXPAT OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
-# open_object_store() refers to this symbol weakly, which alone would not take it from the archive.
+# open_object_store() refers to this symbol weakly, which alone would not make the linker keep the library.
 target_link_options(weir_s3 INTERFACE LINKER:--undefined=weir_s3_component)

@@ -55,6 +55,7 @@ std::string plain_error_text(std::string_view text) {
 void assertion_failed(const char* condition, const char* file, int line) noexcept {
   std::fprintf(stderr, "assertion failed: %s at %s:%d\n", condition, file, line);
   std::fflush(stderr);
+  std::fputs(std::to_string(std::stacktrace::current(1)).c_str(), stderr);
   std::abort();
 }
 

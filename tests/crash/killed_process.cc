@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <csignal>
 #include <fcntl.h>
+#include <filesystem>
 #include <poll.h>
 #include <spawn.h>
 #include <sys/wait.h>
@@ -28,7 +29,7 @@ KilledProcess::KilledProcess(const std::string& name, const std::vector<std::str
   posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
   posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, diagnostics.c_str(),
                                    O_WRONLY | O_CREAT | O_APPEND, 0644);
-  std::string program = std::string(WEIR_BIN_DIR) + "/" + name;
+  std::string program = std::filesystem::read_symlink("/proc/self/exe").replace_filename(name);
   std::vector<std::string> words = arguments;
   std::vector<char*> argv = {program.data()};
   for (std::string& word : words) {

@@ -95,7 +95,7 @@ Events check_seeds(std::uint64_t offset, std::uint64_t count, const Choice& choo
 TEST(EqualResults, WithAnyInstancesCrashesGrowthAndProgramChanges) {
   const Events events = check_seeds(kUsualOffset, testing::rounds<std::uint64_t>(kUsualSeeds, 2000),
                                     Disturbances::draw);
-  if (!is_seed_alone() && !testing::kIsSanitized) {
+  if (!is_seed_alone() && !testing::is_sanitized()) {
     EXPECT_EQ(events, (Events{"add a store", "add partitions", "add pre-aggregation",
                               "change filters", "change types", "crash", "die",
                               "die while starting", "die while stopping", "grow", "hang",

@@ -1,5 +1,5 @@
 # These tests build other projects on an installation. Those lack the flags of an instrumented build.
-if(CMAKE_CXX_FLAGS MATCHES "-fsanitize|--coverage")
+if(weir_is_instrumented)
   return()
 endif()
 

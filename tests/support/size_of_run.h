@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <dlfcn.h>
 #include <optional>
 
 // How much a random or exhaustive test does, and from which seed.
@@ -23,11 +24,10 @@ inline bool is_full_run() {
   return std::getenv("WEIR_TEST_FULL") != nullptr;
 }
 
-#if defined(WEIR_TEST_ASAN) || defined(WEIR_TEST_TSAN)
-inline constexpr bool kIsSanitized = true;
-#else
-inline constexpr bool kIsSanitized = false;
-#endif
+// Whether the libraries are instrumented, which this test program itself may not be.
+inline bool is_sanitized() {
+  return ::dlsym(RTLD_DEFAULT, "__sanitizer_print_stack_trace") != nullptr;
+}
 
 // A fifth of the usual rounds, at least one, under a sanitizer: each costs five to twenty times as
 // much there, and what a sanitizer finds does not hide in the last rounds.
@@ -36,7 +36,7 @@ Count rounds(Count usual, Count full) {
   if (is_full_run()) {
     return full;
   }
-  return kIsSanitized ? std::max<Count>(usual / 5, 1) : usual;
+  return is_sanitized() ? std::max<Count>(usual / 5, 1) : usual;
 }
 
 // The distance between the failure points that a sweep tries. ASan tries as many as a release

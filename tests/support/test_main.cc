@@ -23,9 +23,9 @@ bool load_aws_environment() {
 
 }  // namespace
 
-// main() of every test program. Tests find tests/data and the programs by paths from the project's
-// root (WEIR_TEST_DATA, WEIR_BIN_DIR), wherever they are started: absolute paths in the compile
-// line would make a clone in another folder compile every test again.
+// main() of every test program. Tests find tests/data by its path from the project's root
+// (WEIR_TEST_DATA), wherever they are started: an absolute path in the compile line would make a
+// clone in another folder compile every test again.
 int main(int argc, char** argv) {
   testing::InitGoogleMock(&argc, argv);
   if (chdir(WEIR_SOURCE_DIR) != 0) {

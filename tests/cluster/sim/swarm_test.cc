@@ -15,9 +15,9 @@ std::vector<std::uint64_t> seeds_of(std::uint64_t shard) {
   if (const std::optional<std::uint64_t> given = weir::testing::given_seed()) {
     return std::vector(*given % kShards == shard ? 1U : 0U, *given);
   }
-  const std::uint64_t usual = weir::testing::kIsSanitized ? 8 : 200;
+  const std::uint64_t usual = weir::testing::is_sanitized() ? 8 : 200;
   const std::uint64_t count =
-      weir::testing::is_full_run() && !weir::testing::kIsSanitized ? 10'000 : usual;
+      weir::testing::is_full_run() && !weir::testing::is_sanitized() ? 10'000 : usual;
   std::vector<std::uint64_t> seeds;
   for (std::uint64_t seed = shard; seed < count; seed += kShards) {
     seeds.push_back(seed);

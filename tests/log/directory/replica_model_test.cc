@@ -291,7 +291,7 @@ class ReplicaModel {
 };
 
 TEST(ReplicaModel, SurvivesCrashesAtAnyOperation) {
-  const std::uint64_t usual = weir::testing::kIsSanitized ? 4 : 16;
+  const std::uint64_t usual = weir::testing::is_sanitized() ? 4 : 16;
   const std::uint64_t first = weir::testing::given_seed().value_or(1);
   const std::uint64_t end = first + (weir::testing::is_full_run() ? 2000 : usual);
   for (std::uint64_t seed = first; seed < end && !HasFailure(); ++seed) {

@@ -383,7 +383,7 @@ INSTANTIATE_TEST_SUITE_P(
     case_name);
 
 TEST(AllocationMeter, CountsFreedBytesAndEnforcesItsCap) {
-  if (weir::testing::kIsSanitized) {
+  if (weir::testing::is_sanitized()) {
     GTEST_SKIP() << "the sanitizer has its own operator new";
   }
   const AllocationMeter meter(40 * kMiB);

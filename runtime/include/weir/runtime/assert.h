@@ -3,9 +3,15 @@
 /// @file
 /// Assertions that stay enabled in release builds.
 
+#include <version>
+
+#if _GLIBCXX_RELEASE < 16 || __cplusplus < 202302L
+#error "Weir needs C++23 and the C++ library of g++ 16. Compile with g++ 16 or newer and -std=c++23."
+#endif
+
 namespace weir::internal {
 
-/// Prints the condition and its location to standard error, and aborts.
+/// Prints the condition, its location and the stack to standard error, and aborts.
 [[noreturn]] void assertion_failed(const char* condition, const char* file, int line) noexcept;
 
 }  // namespace weir::internal

@@ -1,6 +1,8 @@
-# The build type Local, which the demo and the tests use, is for a short build and not for speed (docs/adr/0056). It
-# compiles everything at -O0, except these files, without which the tests would take longer than their build saves.
-set(weir_local_sources
+# The source files that are compiled at -O2 (cmake/Optimization.cmake), as patterns of their paths. Add a file when a
+# profile of a benchmark shows it.
+
+# Without these, even the tests would take longer than their build saves.
+set(weir_hot_sources
   "^runtime/(base|lane)/"
   "^log/format/(record/|protocol/(wire|frame))"
   "^log/storage/(wal/write_ahead_log|wal/wal_f(ormat|ramer)|compaction/(batch_|offset_map))"
@@ -28,6 +30,15 @@ set(weir_local_sources
   "/(host_owned|system_clock|rocksdb_store|topic_serde|partitioned_rows|read_only_store|store_reader|result_view)\\."
   "^runtime/testing/memory_" "^tests/crash/support/.*ledger")
 
-set(weir_local_exclusions
+set(weir_cold_exceptions
   "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
-  "^apps/(samples/)?[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)")
+  "^bench/(main|report|runner)")
+
+if(weir_is_local)
+  list(APPEND weir_cold_exceptions "^apps/(samples/)?[a-z_]+/(local/)?main\\.cc$")
+else()
+  # The rest of what runs for each record, batch or commit of some program.
+  list(APPEND weir_hot_sources
+    "^runtime/(exec|io)/" "^log/format/protocol/requests" "^state/(serde|rocksdb|avro)/"
+    "^operators/(commit|session)/" "^apps/samples/nexmark/" "^apps/parquet/" "^apps/lib/input/(text|parquet)/")
+endif()
