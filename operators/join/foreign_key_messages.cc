@@ -15,7 +15,7 @@ constexpr unsigned kNoHashBit = 0x80;
 // Removes up to eight bytes and returns them as a little-endian number.
 std::uint64_t pop_word(ByteView& bytes) {
   if (bytes.size() >= 8) {
-    return __builtin_bswap64(load_be<std::uint64_t>(std::exchange(bytes, bytes.substr(8)).data()));
+    return std::byteswap(load_be<std::uint64_t>(std::exchange(bytes, bytes.substr(8)).data()));
   }
   const std::size_t size = bytes.size();
   std::uint64_t word = 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <type_traits>
@@ -14,27 +15,13 @@ template <class T>
 inline T load_be(const char* in) {
   std::make_unsigned_t<T> raw;
   std::memcpy(&raw, in, sizeof(raw));
-  if constexpr (sizeof(T) == 2) {
-    raw = __builtin_bswap16(raw);
-  } else if constexpr (sizeof(T) == 4) {
-    raw = __builtin_bswap32(raw);
-  } else if constexpr (sizeof(T) == 8) {
-    raw = __builtin_bswap64(raw);
-  }
-  return static_cast<T>(raw);
+  return static_cast<T>(std::byteswap(raw));
 }
 
 /// Writes `value` in big-endian order and returns the position after it.
 template <class T>
 inline char* store_be(char* out, T value) {
-  auto raw = static_cast<std::make_unsigned_t<T>>(value);
-  if constexpr (sizeof(T) == 2) {
-    raw = __builtin_bswap16(raw);
-  } else if constexpr (sizeof(T) == 4) {
-    raw = __builtin_bswap32(raw);
-  } else if constexpr (sizeof(T) == 8) {
-    raw = __builtin_bswap64(raw);
-  }
+  const auto raw = std::byteswap(static_cast<std::make_unsigned_t<T>>(value));
   std::memcpy(out, &raw, sizeof(raw));
   return out + sizeof(raw);
 }
