@@ -1,6 +1,6 @@
 # The conda package weir: the command, Parquet support, the headers and the libraries. scripts/conda-package builds it.
 context:
-  version: 0.7.0
+  version: 0.8.0
 
 package:
   name: weir
