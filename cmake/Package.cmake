@@ -54,7 +54,7 @@ endforeach()
 
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
   ${PROJECT_BINARY_DIR}/weirConfig.cmake INSTALL_DESTINATION ${weir_package_dir})
-# Every release builds the programs of all earlier ones (tests/released).
+# A program that asks for 0.7 must also find later releases (tests/released).
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/weirConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/weirConfig.cmake ${PROJECT_BINARY_DIR}/weirConfigVersion.cmake
         ${PROJECT_SOURCE_DIR}/cmake/ImportLibrary.cmake ${PROJECT_SOURCE_DIR}/cmake/ChosenOptimization.cmake

@@ -30,7 +30,7 @@ if(WEIR_BUILD_APPS)
     --build-and-test ${PROJECT_SOURCE_DIR}/tests/package/released_programs ${CMAKE_CURRENT_BINARY_DIR}/programs
     --build-generator ${CMAKE_GENERATOR} --build-noclean
     --build-options -DRELEASES_DIR=${PROJECT_SOURCE_DIR}/tests/released -DCMAKE_PREFIX_PATH=${weir_test_prefix}
-                    -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} -DWEIR_HAS_MOLD=${WEIR_HAS_MOLD}
+                    -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
                     -DCMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
     --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --no-tests=error)
   set_tests_properties(released.programs PROPERTIES FIXTURES_REQUIRED installed TIMEOUT 2400 COST 900)

@@ -174,13 +174,13 @@ class Installation(Project):
         self.assertIn(".debug_line", self.call("readelf", "--sections", "--wide", library))
 
     @unittest.skipUnless(shutil.which("groff"), "needs groff")
-    def test_the_man_page_has_every_released_command_and_option(self):
+    def test_the_man_page_has_every_command_and_option(self):
         result = self.attempt("groff", "-man", "-ww", "-Tutf8", "-P-cbou", "-rLL=1000n",
                               PREFIX / "share/man/man1/weir.1")
         self.assertEqual((result.returncode, result.stderr), (0, ""))
         parts = re.split(r"(?m)^   (weir [-a-z ]+)$", result.stdout)
         sections = {"weir": parts[0], **dict(zip(parts[1::2], parts[2::2], strict=True))}
-        surface = (ROOT / "tests/released/0.3/surface.txt").read_text()
+        surface = self.call(ROOT / "tests/released/0.7/check-surface", BUILD / "bin", "--list")
         for command, option in re.findall(r"(?m)^(weir(?: [a-z][-a-z]*)*)(?: (-\S+))?$", surface):
             self.assertIn(option, sections["weir" if option in ("-h", "--help") else command], command)
         self.assertIn("source <(weir completion bash)", sections["weir completion"])
