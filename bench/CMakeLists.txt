@@ -2,10 +2,7 @@
 find_package(CLI11 REQUIRED)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-add_executable(weir_bench ${sources}
-                          ${PROJECT_SOURCE_DIR}/apps/samples/averages/pipeline.cc
-                          ${PROJECT_SOURCE_DIR}/apps/samples/averages/price.cc
-                          ${PROJECT_SOURCE_DIR}/apps/samples/word_count/pipeline.cc)
+add_executable(weir_bench ${sources} ${PROJECT_SOURCE_DIR}/apps/samples/word_count/pipeline.cc)
 weir_compile_fast(weir_bench)
 target_include_directories(weir_bench PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir_bench PRIVATE weir::runtime weir::server weir::state weir::operators Boost::headers

@@ -117,13 +117,4 @@ std::vector<std::string> make_keys(std::uint32_t count) {
   return keys;
 }
 
-std::vector<std::uint32_t> make_draws(std::uint32_t below, std::uint64_t count) {
-  Rng rng(kSeed);
-  std::vector<std::uint32_t> draws(count);
-  for (std::uint32_t& draw : draws) {
-    draw = static_cast<std::uint32_t>(rng.below(below));
-  }
-  return draws;
-}
-
 }  // namespace weir::bench

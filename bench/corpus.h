@@ -26,8 +26,7 @@ struct Text {
 };
 std::shared_ptr<const Text> make_text(std::uint32_t vocabulary, std::uint64_t words);
 
-// Keys of 16 bytes, "key-000000000042"; uniform draws from them.
+// Keys of 16 bytes, "key-000000000042".
 std::vector<std::string> make_keys(std::uint32_t count);
-std::vector<std::uint32_t> make_draws(std::uint32_t below, std::uint64_t count);
 
 }  // namespace weir::bench

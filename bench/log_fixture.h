@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <span>
 #include <string>
 
 // A log in a run's folder, and the loops that every job over it needs.
@@ -27,32 +26,5 @@ Result<std::unique_ptr<RecordSource>> open_source(Backend& log, const std::strin
 // Polls until `records` were seen. Errors: those of the blocks, a gap in the offsets, kTimedOut.
 Status read_records(RecordSource& source, std::uint64_t records,
                     const std::function<void(const RecordBlock&)>& take);
-
-// Takes everything and keeps nothing: a log that costs nothing.
-class NullSink final : public RecordSink {
- public:
-  Result<SinkTopicInfo> open_topic(const std::string& /*name*/) override {
-    return SinkTopicInfo{topics_++, 1, {}};
-  }
-  Status send(SinkTopic /*topic*/, PartitionId /*partition*/,
-              std::span<const RecordRef> records) override {
-    sent_ += records.size();
-    return {};
-  }
-  Result<std::vector<FlushedPartition>> flush() override { return std::vector<FlushedPartition>(); }
-  Status begin() override { return Error(Errc::kUnsupported, "no transactions"); }
-  Status send_offsets(std::span<const std::pair<TopicPartition, CommittedOffset>> /*offsets*/,
-                      const GroupMetadata& /*group*/) override {
-    return Error(Errc::kUnsupported, "no transactions");
-  }
-  Result<TransactionOutcome> end(bool /*commit*/) override {
-    return Error(Errc::kUnsupported, "no transactions");
-  }
-  std::uint64_t sent() const { return sent_; }
-
- private:
-  SinkTopic topics_ = 0;
-  std::uint64_t sent_ = 0;
-};
 
 }  // namespace weir::bench

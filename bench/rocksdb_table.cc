@@ -44,8 +44,6 @@ class Table final : public RocksDbTable {
                               rocksdb::Slice(bytes, sizeof(bytes))));
   }
 
-  Status flush() override { return to_status(db_->Flush(rocksdb::FlushOptions())); }
-
   Result<Totals> scan() override {
     Totals totals;
     const std::unique_ptr<rocksdb::Iterator> rows(db_->NewIterator(rocksdb::ReadOptions()));

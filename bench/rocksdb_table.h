@@ -19,7 +19,6 @@ class RocksDbTable {
 
   virtual Result<std::optional<std::int64_t>> get(std::string_view key) = 0;
   virtual Status put(std::string_view key, std::int64_t value) = 0;
-  virtual Status flush() = 0;
   // Number and sum of all values, in key order.
   struct Totals {
     std::uint64_t keys = 0;

@@ -7,9 +7,8 @@ import json
 import subprocess
 import sys
 
-JOBS = ["append", "replay", "tail", "many-consumers", "groups", "compression", "compaction", "many-topics", "json",
-        "store-hot", "store-cold", "store-big", "scan", "restore", "count", "word-count", "averages", "sessions",
-        "queries", "app-restart", "columns", "windows", "join", "ordering", "avro"]
+JOBS = ["append", "replay", "tail", "many-consumers", "json", "word-count", "sessions", "queries", "app-restart",
+        "windows", "join", "avro"]
 # Of these one case: they sync hundreds of partitions one by one, for minutes.
 SYNCING_JOBS = {"durable": "1p.64", "transactions": "10_partitions.1_at_once", "restart": "fsync",
                 "session-pool": "blocking.512"}
