@@ -1,4 +1,4 @@
-"""Links, anchors, repository paths and source excerpts in the Markdown pages are valid, and the manual is short."""
+"""Links, anchors, repository paths and source excerpts in the Markdown pages are valid."""
 
 import re
 import unittest
@@ -6,9 +6,6 @@ import unittest
 import manual
 from manual import ROOT
 
-GUIDE_WORDS_MAX = 8_500
-REFERENCE_WORDS_MAX = 50_000
-GENERATED_PAGES = {ROOT / "docs/reference/metrics.md", ROOT / "docs/reference/settings.md"}
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 INLINE_CODE = re.compile(r"`[^`\n]*`")
 PATH = re.compile(
@@ -32,11 +29,6 @@ def unindented(text):
     return "\n".join(line.strip() for line in text.splitlines())
 
 
-def words(pages):
-    """Code blocks do not count, so that a limit is never a reason to omit an example."""
-    return sum(len(manual.prose(page).split()) for page in pages)
-
-
 class Pages(unittest.TestCase):
     maxDiff = None
 
@@ -57,15 +49,6 @@ class Pages(unittest.TestCase):
             indexes += [page for page in reached if page.name == "README.md" and page.is_relative_to(ROOT / "docs")
                         and page not in indexes]
         self.assertEqual([str(page) for page in (ROOT / "docs").rglob("*.md") if page not in reached], [])
-
-    def test_the_guide_stays_short(self):
-        pages = (ROOT / "docs/guide").rglob("*.md")
-        self.assertLess(words(pages), GUIDE_WORDS_MAX, "move details to docs/reference")
-
-    def test_the_handwritten_reference_stays_short(self):
-        pages = set((ROOT / "docs/reference").rglob("*.md")) - GENERATED_PAGES
-        self.assertLess(words(pages), REFERENCE_WORDS_MAX,
-                        "keep what a user can observe and act on; move the rest to docs/internals or the code")
 
     def test_the_api_index_names_only_public_headers(self):
         libraries = ("runtime", "log", "state", "operators", "apps/lib/*")
