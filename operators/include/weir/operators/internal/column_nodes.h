@@ -150,7 +150,7 @@ class WindowColumnsFactory final : public WindowFactoryBase {
       : WindowFactoryBase(std::move(options)), columns_(std::move(columns)) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    // Shared because std::function must be copyable.
+    // Shared by the two functions below.
     const auto shared = std::make_shared<ColumnsAggregator<V, Row>>(slot, wiring, columns_);
     const auto add = [shared](const AggregatedRow& where, const In& value, ExactTime time,
                               std::optional<Row>& row, ByteView& states) {

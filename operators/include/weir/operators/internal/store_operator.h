@@ -66,7 +66,7 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
   };
   // Applies one input and hands the result on.
   void update(const Input& input, Flow& flow);
-  // No std::optional: g++ 12 returns that through the stack, in a way that stalls for each record.
+  // No std::optional: g++ 16 returns that through the stack, in a way that stalls for each record.
   struct Applied {
     bool has_result = false;
     Timestamp timestamp = kNoTimestamp;  // the result's

@@ -11,8 +11,9 @@
 
 namespace weir::internal {
 
-// The UTC offsets of a time zone. It reads TZif files (RFC 8536) itself, because g++ 12 has no
-// std::chrono::time_zone. Times and offsets are seconds. Immutable; UTC by default.
+// The UTC offsets of a time zone. It reads TZif files (RFC 8536) itself, because
+// std::chrono::time_zone may ignore the system's tzdata for a copy that is built into libstdc++.
+// Times and offsets are seconds. Immutable; UTC by default.
 class TimeZone {
  public:
   // From $TZDIR if it is set. Otherwise from /usr/share/zoneinfo, or else from the tzdata that the

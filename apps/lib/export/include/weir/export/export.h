@@ -18,7 +18,7 @@
 
 namespace weir {
 
-// g++ 12 reports a scoped enumerator as hiding weir::kSkip.
+// g++ 16 reports a scoped enumerator as hiding weir::kSkip.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 /// What happens to a record that cannot be decoded or does not fit the destination.
