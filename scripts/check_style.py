@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The rules of CONTRIBUTING.md that no compiler checks.
 
-Usage: check_style.py [ROOT]      Prints "file:line: message", exits 1 when there was any.
+Usage: check_style.py [ROOT]      Prints "file:line: message" and each exceeded budget, exits 1 when there was any.
 """
 
 import pathlib
@@ -28,6 +28,21 @@ LARGE_CLASSES = {
     ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 46,
     ("state/schemas/json_schema_node.h", "JsonSchemaNode"): 34,
 }
+# The most lines of C++ and Python in the files whose paths match. "Style" in CONTRIBUTING.md says how to raise one.
+LINE_BUDGETS = {
+    "the libraries and programs": (r"(runtime|log|state|operators|apps)/", 380_000),
+    "runtime/": (r"runtime/", 31_500),
+    "log/": (r"log/", 128_500),
+    "state/": (r"state/", 35_500),
+    "operators/": (r"operators/", 97_000),
+    "apps/": (r"apps/", 87_500),
+    "the public headers": (r"(runtime|log|state|operators|apps/lib/\w+)/include/", 39_000),
+    "tests/": (r"tests/", 200_000),
+    "bench/": (r"bench/", 11_500),
+}
+SETTINGS_BUDGET = 87  # of Weir's own; those with Kafka's names do not count
+SETTINGS_PAGE = "docs/reference/settings.md"  # a test compares it with the code
+OWN_SETTING = re.compile(r"^\| `(?!session\.timeout\.ms`)((?:weir|session)\.[\w.]+)` \|", re.MULTILINE)
 SKIPPED_FOLDERS = {"data", "released", "__pycache__"}
 QUOTES_THE_RULES = ("scripts/check_style.py", "tests/scripts/")
 
@@ -262,8 +277,26 @@ def check_file(root, path):
         yield from check_markdown(text)
 
 
+def check_budgets(root: pathlib.Path, paths: list[pathlib.PurePosixPath]) -> Iterator[str]:
+    remedy = 'or raise {} in scripts/check_style.py as "Style" in CONTRIBUTING.md describes'
+    lines = {str(path): (root / path).read_bytes().count(b"\n")
+             for path in paths if path.suffix in (".h", ".cc", ".py")}
+    for name, (pattern, budget) in LINE_BUDGETS.items():
+        used = sum(count for path, count in lines.items() if re.match(pattern, path))
+        if used > budget:
+            yield (f"{name}: {used:,} lines: the budget is {budget:,}; delete what is no longer needed, "
+                   + remedy.format("LINE_BUDGETS"))
+    if (page := root / SETTINGS_PAGE).exists():
+        used = len(set(OWN_SETTING.findall(page.read_text(encoding="utf-8"))))
+        if used > SETTINGS_BUDGET:
+            yield (f"{SETTINGS_PAGE}: {used} settings of Weir's own: the budget is {SETTINGS_BUDGET}; remove one, "
+                   + remedy.format("SETTINGS_BUDGET"))
+
+
 def check_tree(root):
-    return [f"{path}:{line}: {problem}" for path in tracked_files(root) for line, problem in check_file(root, path)]
+    paths = list(tracked_files(root))
+    problems = [f"{path}:{line}: {problem}" for path in paths for line, problem in check_file(root, path)]
+    return [*problems, *check_budgets(root, paths)]
 
 
 def main():

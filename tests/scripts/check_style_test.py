@@ -142,6 +142,48 @@ class CheckStyle(unittest.TestCase):
             self.assert_refused("log/x.cc", class_with(30), 2, "remove it")
             self.assert_refused("log/y.cc", class_with(40), 2, "limit is 30")
 
+    def exceeded_budgets(self, lines_by_path):
+        """Each budget has its own paths, but only ten lines."""
+        for path, lines in lines_by_path.items():
+            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / path).write_text("#pragma once\n" + "\n" * (lines - 1))
+        budgets = {name: (pattern, 10) for name, (pattern, _) in check_style.LINE_BUDGETS.items()}
+        with mock.patch.dict(check_style.LINE_BUDGETS, budgets):
+            found = check_style.check_tree(self.root)
+        for path in lines_by_path:
+            (self.root / path).unlink()
+        for problem in found:
+            self.assertIn(": 11 lines: the budget is 10; delete", problem)
+        return [problem.partition(":")[0] for problem in found]
+
+    def test_each_folder_has_a_budget_of_lines(self):
+        for folder in ["runtime/", "log/", "state/", "operators/", "apps/", "tests/", "bench/"]:
+            total = [] if folder in ("tests/", "bench/") else ["the libraries and programs"]
+            files = {f"{folder}a.h": 4, f"{folder}part/b.cc": 6}
+            self.assertEqual(self.exceeded_budgets(files), [])
+            self.assertEqual(self.exceeded_budgets(files | {f"{folder}c.py": 1}), [*total, folder])
+
+    def test_the_libraries_and_programs_share_a_budget(self):
+        self.assertEqual(self.exceeded_budgets({"log/a.cc": 5, "apps/b.cc": 6, "tests/log/c.cc": 9}),
+                         ["the libraries and programs"])
+
+    def test_the_public_headers_have_a_budget(self):
+        headers = {"log/include/weir/log/internal/a.h": 5, "apps/lib/main/include/weir/main.h": 6}
+        self.assertIn("the public headers", self.exceeded_budgets(headers))
+        self.assertNotIn("the public headers", self.exceeded_budgets({"log/storage/a.h": 11}))
+
+    def test_data_and_released_programs_are_outside_the_budgets(self):
+        files = ["tests/data/a.cc", "tests/released/0.7/programs/b.cc", "log/format/c.proto"]
+        self.assertEqual(self.exceeded_budgets(dict.fromkeys(files, 11)), [])
+
+    def test_only_weirs_own_settings_count_and_each_once(self):
+        names = ["weir.a", "session.b", "weir.a", "session.timeout.ms", "retention.ms"]
+        page = "# Settings\n\n" + "".join(f"| `{name}` | `1` | Unlike `weir.other` |\n" for name in names)
+        with mock.patch.object(check_style, "SETTINGS_BUDGET", 2):
+            self.assert_allowed("docs/reference/settings.md", page)
+            [problem] = self.problems("docs/reference/settings.md", page + "| `weir.c.ms` | | |\n")
+        self.assertIn("3 settings of Weir's own: the budget is 2", problem)
+
     def test_a_page_has_one_title(self):
         self.assert_allowed("docs/x.md", "# A\n\n```sh\n# no title\n```\n\n## B\n")
         self.assert_refused("docs/x.md", "# A\n\n# B\n", 3, "2 titles")
