@@ -1,4 +1,4 @@
-# The checks that need only Weir's own programs. The released programs need an installation, so tests/package builds them.
+# The data and the options. The released programs need an installation, so tests/package builds them.
 if(NOT WEIR_BUILD_APPS)
   return()
 endif()
