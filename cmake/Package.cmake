@@ -49,7 +49,7 @@ endif()
 
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
   ${PROJECT_BINARY_DIR}/weirConfig.cmake INSTALL_DESTINATION ${weir_package_dir})
-# The version that a project names is a minimum.
+# A program that asks for 0.7 must also find later releases (tests/released).
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/weirConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/weirConfig.cmake ${PROJECT_BINARY_DIR}/weirConfigVersion.cmake
         ${PROJECT_SOURCE_DIR}/cmake/CheckCompiler.cmake ${PROJECT_SOURCE_DIR}/cmake/ChosenOptimization.cmake

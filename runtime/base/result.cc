@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <stacktrace>
 #include <utility>
 
 namespace weir {

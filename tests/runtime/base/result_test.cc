@@ -124,7 +124,7 @@ TEST(Result, KeepsItsErrorWhenTheValueThatIsAssignedThrows) {
 TEST(ResultDeathTest, AbortsWhenTheWrongHalfIsTaken) {
   EXPECT_DEATH(std::ignore = gives_error().value(), "NOT_FOUND: no such thing");
   EXPECT_DEATH(std::ignore = gives(1).error(), "assertion failed");
-  EXPECT_DEATH(std::ignore = Status().error(), "assertion failed");
+  EXPECT_DEATH(std::ignore = Status().error(), "assertion failed.*\n +0# .*\n +1# ");
 }
 
 Status tries(bool fail, bool& reached_end) {
