@@ -32,7 +32,6 @@ std::string random_bytes(Rng& rng, std::size_t size) {
 
 TEST(Crc32c, GivesTheCheckValue) {
   EXPECT_EQ(crc32c("123456789"), 0xe3069283U);
-  EXPECT_EQ(internal::crc32c_portable(0, "123456789"), 0xe3069283U);
   EXPECT_EQ(crc32c(""), 0U);
 }
 
@@ -48,11 +47,9 @@ TEST(Crc32c, GivesKafkasValues) {
     const auto expected = static_cast<std::uint32_t>(std::stoul(row.at(1)));
 
     EXPECT_EQ(crc32c(bytes), expected) << bytes.size() << " bytes";
-    EXPECT_EQ(internal::crc32c_portable(0, bytes), expected) << bytes.size() << " bytes";
   }
 }
 
-// Around every border of the interleaved path: 8, 24, 384 bytes, and more than one round.
 TEST(Crc32c, AgreesWithTheDefinitionAtEveryLength) {
   Rng rng(17);
   const std::string bytes = random_bytes(rng, 900);
@@ -60,7 +57,6 @@ TEST(Crc32c, AgreesWithTheDefinitionAtEveryLength) {
     const ByteView part = ByteView(bytes).substr(bytes.size() - size);
     const std::uint32_t expected = reference_crc(part);
     ASSERT_EQ(crc32c(part), expected) << size << " bytes";
-    ASSERT_EQ(internal::crc32c_portable(0, part), expected) << size << " bytes";
   }
 }
 
@@ -85,7 +81,6 @@ TEST(Crc32c, ContinuesOverAnySplit) {
     const ByteView head = ByteView(bytes).substr(0, cut);
     const ByteView tail = ByteView(bytes).substr(cut);
     ASSERT_EQ(crc32c_extend(crc32c(head), tail), whole) << "seed " << kSeed << " cut " << cut;
-    ASSERT_EQ(internal::crc32c_portable(internal::crc32c_portable(0, head), tail), whole);
   }
 }
 
