@@ -94,4 +94,36 @@ std::string_view trimmed(std::string_view text, std::string_view blanks) {
              : text.substr(first, text.find_last_not_of(blanks) - first + 1);
 }
 
+std::string lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) {
+    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  return lower;
+}
+
+std::string upper_case(std::string_view text) {
+  std::string upper(text);
+  for (char& c : upper) {
+    c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  }
+  return upper;
+}
+
+std::optional<std::string> parse_hex(std::string_view text) {
+  if (text.size() % 2 != 0) {
+    return std::nullopt;
+  }
+  std::string bytes;
+  bytes.reserve(text.size() / 2);
+  for (; !text.empty(); text.remove_prefix(2)) {
+    const std::optional<std::uint8_t> byte = parse_integer<std::uint8_t>(text.substr(0, 2), 16);
+    if (!byte) {
+      return std::nullopt;
+    }
+    bytes += static_cast<char>(*byte);
+  }
+  return bytes;
+}
+
 }  // namespace weir::internal

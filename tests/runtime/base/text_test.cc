@@ -53,5 +53,28 @@ TEST(Trimmed, RemovesOnlyTheGivenCharactersAtTheEnds) {
   EXPECT_EQ(internal::trimmed("", " "), "");
 }
 
+TEST(LetterCase, ChangesOnlyAsciiLetters) {
+  EXPECT_EQ(internal::lower_case("@AZ[`az{ \xc3\x84"), "@az[`az{ \xc3\x84");
+  EXPECT_EQ(internal::upper_case("@AZ[`az{ \xc3\xa4"), "@AZ[`AZ{ \xc3\xa4");
+}
+
+TEST(ParseInteger, TakesOnlyAWholeTextInRange) {
+  EXPECT_EQ(internal::parse_integer<std::int8_t>("-128"), -128);
+  EXPECT_EQ(internal::parse_integer<int>("fF", 16), 255);
+  for (const char* text : {"", "-", "128", "+1", " 1", "1 ", "1.0", "0x1"}) {
+    EXPECT_FALSE(internal::parse_integer<std::int8_t>(text).has_value()) << text;
+  }
+  EXPECT_FALSE(internal::parse_integer<unsigned>("-1").has_value());
+}
+
+// RFC 4648, section 10.
+TEST(ParseHex, TakesOnlyPairsOfDigits) {
+  EXPECT_EQ(internal::parse_hex("666F6f626172"), "foobar");
+  EXPECT_EQ(internal::parse_hex(""), "");
+  for (const char* text : {"6", "666", "6g", "-1", " 6", "0x66"}) {
+    EXPECT_FALSE(internal::parse_hex(text).has_value()) << text;
+  }
+}
+
 }  // namespace
 }  // namespace weir::text_test

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,5 +25,25 @@ std::string percent_decoded(std::string_view text);
 
 // Returns `text` without the leading and trailing characters that are in `blanks`.
 std::string_view trimmed(std::string_view text, std::string_view blanks);
+
+// Both change only ASCII letters, whatever the locale is.
+std::string lower_case(std::string_view text);
+std::string upper_case(std::string_view text);
+
+// Returns nullopt unless all of `text` is an integer that `Integer` holds. A plus sign, a blank or
+// a prefix such as 0x is refused.
+template <class Integer>
+std::optional<Integer> parse_integer(std::string_view text, int base = 10) {
+  Integer value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  if (error != std::errc() || end != text.data() + text.size()) {
+    return std::nullopt;
+  }
+  return value;
+}
+
+// The inverse of hex_text(). Returns nullopt unless `text` is pairs of hexadecimal digits, in
+// either case.
+std::optional<std::string> parse_hex(std::string_view text);
 
 }  // namespace weir::internal
