@@ -1,6 +1,5 @@
 #include "log/backup/backup_manifest.h"
 
-#include "log/format/record/sha256.h"
 #include "log/format/record/text_fields.h"
 #include "log/storage/partition/topic_settings.h"
 
@@ -11,14 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <array>
 #include <iterator>
-
-// OpenSSL's, which uses the processor's vector and SHA instructions. weir::log does not depend on
-// OpenSSL, so it is null unless the program links that, as weir::server and weir::s3 do.
-// NOLINTNEXTLINE(readability-identifier-naming)
-extern "C" [[gnu::weak]] unsigned char* SHA256(const unsigned char* bytes, std::size_t size,
-                                               unsigned char* digest);
 
 namespace weir::log::backup {
 namespace {
@@ -264,15 +256,6 @@ std::optional<DataObject> parse_data_object(const ObjectInfo& listed) {
   return object.backup > 0 && is_hash(object.sha256) && object.key() == listed.key
              ? std::optional(object)
              : std::nullopt;
-}
-
-std::string sha256_hex(ByteView bytes) {
-  std::array<std::uint8_t, kHashDigits / 2> digest{};
-  if (SHA256 == nullptr || SHA256(reinterpret_cast<const unsigned char*>(bytes.data()),
-                                  bytes.size(), digest.data()) == nullptr) {
-    digest = sha256(bytes);
-  }
-  return hex_text({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 }  // namespace weir::log::backup

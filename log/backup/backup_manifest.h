@@ -90,6 +90,4 @@ std::string backup_manifest_key(std::uint64_t id);
 std::optional<std::uint64_t> parse_backup_manifest_key(std::string_view key);
 std::optional<DataObject> parse_data_object(const ObjectInfo& listed);
 
-std::string sha256_hex(ByteView bytes);
-
 }  // namespace weir::log::backup

@@ -1,5 +1,7 @@
 #include "log/backup/backup_objects.h"
 
+#include "log/format/record/sha256.h"
+
 namespace weir::log::backup {
 
 UsableObjects::UsableObjects(const BackupStore& store, std::uint64_t id,

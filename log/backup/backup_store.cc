@@ -1,6 +1,7 @@
 #include "log/backup/backup_store.h"
 
 #include "log/format/metadata/metadata_snapshot.h"
+#include "log/format/record/sha256.h"
 
 #include <fmt/format.h>
 

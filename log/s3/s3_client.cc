@@ -1,5 +1,6 @@
 #include "log/s3/s3_client.h"
 
+#include "log/format/record/sha256.h"
 #include "log/s3/s3_errors.h"
 
 #include <weir/runtime/retry_policy.h>

@@ -1,5 +1,7 @@
 #include "log/s3/signature_v4.h"
 
+#include "log/format/record/sha256.h"
+
 #include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 
@@ -58,13 +60,6 @@ std::string amz_date(Timestamp time) {
   return fmt::format("{:04}{:02}{:02}T{:02}{:02}{:02}Z", static_cast<int>(date.year()),
                      static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
                      of_day.hours().count(), of_day.minutes().count(), of_day.seconds().count());
-}
-
-std::string sha256_hex(std::string_view bytes) {
-  Digest digest{};
-  unsigned size = 0;
-  EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_sha256(), nullptr);
-  return hex_text({reinterpret_cast<const char*>(digest.data()), size});
 }
 
 std::string md5_base64(std::string_view bytes) {

@@ -32,7 +32,6 @@ std::string encode_path(std::string_view path);
 std::string encode_query(const Fields& query);
 // "20130524T000000Z".
 std::string amz_date(Timestamp time);
-std::string sha256_hex(std::string_view bytes);
 // Empty if OpenSSL does not offer MD5.
 std::string md5_base64(std::string_view bytes);
 

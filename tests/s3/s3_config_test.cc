@@ -1,5 +1,6 @@
 #include "log/s3/s3_config.h"
 
+#include "log/format/record/sha256.h"
 #include "log/s3/xml_element.h"
 
 #include <weir/runtime/rng.h>

@@ -4,6 +4,7 @@
 #include "log/format/record/sha256.h"
 
 #include <weir/runtime/crc32c.h>
+#include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -18,19 +19,6 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::size_t kHexBytesMax = 512;
-
-template <class Bytes>
-std::string to_hex(const Bytes& bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string hex;
-  hex.reserve(2 * bytes.size());
-  for (const auto byte : bytes) {
-    const auto value = static_cast<unsigned char>(byte);
-    hex.push_back(kDigits[value >> 4U]);
-    hex.push_back(kDigits[value & 15U]);
-  }
-  return hex;
-}
 
 // The library replaces what is no UTF-8 while it writes, so write and read once.
 Json text_json(ByteView text) {
@@ -74,12 +62,12 @@ Json bytes_json(const NullableBytes& bytes) {
   }
   const ByteView view = bytes.view();
   if (view.size() <= kHexBytesMax) {
-    return to_hex(view);
+    return hex_text(view);
   }
   Json json;
   json["length"] = view.size();
   json["crc32c"] = crc32c(view);
-  json["sha256"] = to_hex(sha256(view));
+  json["sha256"] = sha256_hex(view);
   return json;
 }
 

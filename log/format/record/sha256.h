@@ -4,10 +4,12 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
 
 namespace weir::log {
 
-// SHA-256 (FIPS 180-4): names long values in dumps. Not for secrets: it is not constant in time.
 std::array<std::uint8_t, 32> sha256(ByteView bytes);
+// The same as 64 lower-case hex digits.
+std::string sha256_hex(ByteView bytes);
 
 }  // namespace weir::log
