@@ -1,10 +1,5 @@
-<<<<<<< HEAD
 cmake_minimum_required(VERSION 4.4)
-project(weir VERSION 0.7.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
-=======
-cmake_minimum_required(VERSION 3.25...4.4)
 project(weir VERSION 0.8.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
->>>>>>> released
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 set(WEIR_TEST_PARTS "" CACHE STRING "Which tests are built: parts or tiers (empty: all)")
