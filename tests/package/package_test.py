@@ -14,12 +14,12 @@ import manual
 from manual import ROOT
 
 BUILD = Path(os.environ["WEIR_BUILD_DIR"])
-COLD_LEVEL = "-Og" if "clang" in os.environ["CXX"] else "-Os"
 PREFIX = Path(os.environ["WEIR_PREFIX"])
 COMPONENTS = ["runtime", "log", "kafka", "server", "state", "operators", "testing"]
 OPTIONAL_COMPONENTS = ["schemas", "registry_client", "registry", "export", "export_postgres", "import",
                        "import_postgres", "s3", "console", "main"]
 SAMPLES = ["averages", "chat_sessions", "console_demo", "nexmark", "orders", "word_count"]
+PARQUET = [path.name for path in BUILD.glob("bin/weir-parquet")]
 
 
 def recipe(heading, language):
@@ -48,20 +48,25 @@ class Project(unittest.TestCase):
         self.assertEqual(result.returncode, 0, f"{command}\n{result.stdout}{result.stderr}")
         return result.stdout
 
+    def on_a_plain_system(self, program):
+        """The command that starts a program without the loader's cache, which may list the compiler's libraries."""
+        [loader] = re.findall(r"interpreter: (.*)]", self.call("readelf", "--program-headers", program))
+        return ["env", "-u", "LD_LIBRARY_PATH", loader, "--inhibit-cache", self.folder / program]
+
     def project(self, *lines, prefix=PREFIX):
         """Writes a CMakeLists.txt and returns the command that configures it."""
-        head = ["cmake_minimum_required(VERSION 3.25)", "project(user LANGUAGES CXX)"]
+        head = ["cmake_minimum_required(VERSION 4.4)", "project(user LANGUAGES CXX)"]
         (self.folder / "CMakeLists.txt").write_text("\n".join([*head, *lines]))
         return ["cmake", "-B", "build", f"-DCMAKE_PREFIX_PATH={prefix}"]
 
     def assert_counts_words(self, program, tool):
-        weir = [tool, "--data", "weir-data"]
+        weir = [*self.on_a_plain_system(tool), "--data", "weir-data"]
         for topic in ["lines", "word-counts"]:
             self.call(*weir, "topic", "create", topic)
         self.call(*weir, "produce", "lines", stdin="to be or not to be\n")
         expected = ["be", "2", "not", "1", "or", "1", "to", "2"]
         scan = [*weir, "state", "scan", "my-count", "counts"]
-        with subprocess.Popen([self.folder / program], cwd=self.folder, stdin=subprocess.DEVNULL) as app:
+        with subprocess.Popen(self.on_a_plain_system(program), cwd=self.folder, stdin=subprocess.DEVNULL) as app:
             for _ in range(600):
                 if app.poll() is not None or self.attempt(*scan).stdout.split() == expected:
                     break
@@ -76,7 +81,9 @@ class FindPackage(Project):
         self.call("cmake", "-S", ROOT / "tests/package/consumer", "-B", "build", f"-DCMAKE_PREFIX_PATH={PREFIX}")
         self.call("cmake", "--build", "build")
         self.assertEqual(len(list(self.folder.rglob("*.cc.o"))), 1)
-        self.assertEqual(self.call("build/consumer"), "key=value\n")
+        self.call("cmake", "--install", "build", "--prefix", "installed")
+        for program in ["build/consumer", "installed/bin/consumer"]:
+            self.assertEqual(self.call(*self.on_a_plain_system(program)), "key=value\n")
 
     def user_of(self, path, component, *lines):
         """Writes a directory that finds and links one component, and returns the line that adds it to its parent."""
@@ -95,16 +102,16 @@ class FindPackage(Project):
         alone = [self.user_of(name, name, self.user_of(f"{name}/then", "console")) for name in components]
         later = [self.user_of(f"first/{name}", name) for name in components]
         self.call(*self.project(*alone, self.user_of("first", "runtime", *later)))
-        # weir::s3 is linked even if the program does not call it, so this needs libcurl.
+        # weir::s3 is linked even if the program does not call it.
         self.call("cmake", "--build", "build", "--target", "first.s3")
-        self.assertIn("libcurl", self.call("readelf", "--dynamic", "build/first/s3/first.s3"))
+        self.assertIn("libweir_s3", self.call("readelf", "--dynamic", "build/first/s3/first.s3"))
 
     def test_a_subdirectory_may_have_found_a_dependency_itself(self):
         (self.folder / "empty.cc").write_text("int main() {}\n")
-        child = self.user_of("first/middle/last", "registry_client")
-        middle = self.user_of("first/middle", "runtime", "find_package(CURL REQUIRED)", child)
+        child = self.user_of("first/middle/last", "state")
+        middle = self.user_of("first/middle", "runtime", "find_package(nlohmann_json REQUIRED)", child)
         self.call(*self.project(self.user_of("first", "runtime", middle),
-                                "add_library(CURL::libcurl INTERFACE IMPORTED)"))
+                                "add_library(nlohmann_json::nlohmann_json INTERFACE IMPORTED)"))
 
     def test_the_precompiled_header_is_optional(self):
         """released.programs builds and runs programs with it."""
@@ -131,34 +138,57 @@ class FindPackage(Project):
             self.assertNotEqual(result.returncode, 0)
             self.assertIn(reason, result.stderr)
 
-    def test_every_object_links_into_a_shared_library(self):
-        archives = sorted(PREFIX.rglob("libweir_*.a"))
-        self.assertGreaterEqual(len(archives), len(COMPONENTS))
-        self.call(os.environ["CXX"], "-shared", "-Wl,-z,text,--whole-archive", *archives, "-Wl,--no-whole-archive")
+    def test_a_program_needs_only_the_packages_of_the_public_headers(self):
+        absent = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ["RocksDB", "Protobuf", "TBB", "PkgConfig"]]
+        self.call(*self.project("find_package(weir REQUIRED COMPONENTS main)", "add_executable(my_app main.cc)",
+                                "target_link_libraries(my_app PRIVATE weir::main)"), *absent)
+
+
+class Configuration(Project):
+    def test_an_installation_compiles_no_sample_or_example(self):
+        self.call("cmake", "-G", "Ninja", "-S", ROOT, "-B", "build", "-DWEIR_BUILD_TESTS=OFF")
+        commands = self.call("ninja", "-C", "build", "-t", "commands", "all")
+        self.assertIn("apps/weir/main.cc", commands)
+        self.assertNotRegex(commands, "apps/(samples|examples)/")
+        samples = self.call("ninja", "-C", "build", "-t", "commands", "weir_sample_programs")
+        self.assertEqual(sorted(re.findall(r"-c \S*apps/samples/(\w+)/main\.cc", samples)), SAMPLES)
+
+    def test_an_older_compiler_gets_one_message(self):
+        old = Path("/usr/bin/g++")
+        if not old.exists() or int(self.call(old, "-dumpversion").split(".")[0]) >= 16:
+            self.skipTest("the system has no g++ older than 16")
+        self.environment["CXX"] = str(old)
+        for command in [["cmake", "-S", ROOT, "-B", "weir"], self.project("find_package(weir REQUIRED)")]:
+            result = self.attempt(*command)
+            self.assertEqual((result.returncode, result.stderr.count("CMake Error")), (1, 1), result.stderr)
+            self.assertIn("Weir needs g++ 16", result.stderr)
+        result = self.attempt(old, "-std=c++23", "-fsyntax-only", "-xc++", PREFIX / "include/weir/runtime/assert.h")
+        self.assertIn("Compile with g++ 16", result.stderr)
 
 
 class Installation(Project):
     @unittest.skipIf(os.environ.get("WEIR_BUILD_TYPE") == "Debug", "unoptimized code is larger")
-    def test_it_is_smaller_than_250_mb(self):
-        self.assertLess(sum(path.stat().st_size for path in PREFIX.rglob("*") if path.is_file()), 250_000_000)
+    def test_it_is_smaller_than_70_mb_without_arrow_and_the_samples(self):
+        files = [path for path in PREFIX.rglob("*") if path.is_file() and path.name not in SAMPLES]
+        sizes = [path.stat().st_size for path in files if not path.name.startswith(("libarrow.", "libparquet."))]
+        self.assertLess(sum(sizes), 70_000_000)
 
     def test_a_component_stays_within_the_prefix(self):
         self.environment["DESTDIR"] = str(self.folder / "root")
-        for component in ("programs", "examples", "development"):
+        for component in ("libraries", "programs", "examples", "development"):
             self.call("cmake", "--install", BUILD, "--component", component, "--prefix", "/prefix")
             self.assertEqual([path.name for path in (self.folder / "root").iterdir()], ["prefix"], component)
 
-    def test_the_parquet_component_has_its_libraries(self):
-        if not (BUILD / "bin/weir-parquet").exists():
+    def test_it_has_weir_parquet_if_that_was_built(self):
+        if not PARQUET:
             self.skipTest("Arrow is missing; run scripts/setup --parquet")
-        self.call("cmake", "--install", BUILD, "--component", "parquet", "--prefix", self.folder / "prefix")
-        started = self.attempt(self.folder / "prefix/bin/weir-parquet")
-        self.assertEqual(started.returncode, 2, started.stdout)
+        started = self.attempt(*self.on_a_plain_system(PREFIX / "bin/weir-parquet"))
+        self.assertEqual(started.returncode, 2, started.stderr)
 
     def test_it_has_every_program_and_no_debug_sections(self):
         programs = sorted((PREFIX / "bin").iterdir())
-        self.assertEqual([path.name for path in programs], sorted(["weir", *SAMPLES]))
-        for path in [*programs, *PREFIX.rglob("libweir_*.a")]:
+        self.assertEqual([path.name for path in programs], sorted(["weir", *PARQUET, *SAMPLES]))
+        for path in [*programs, *PREFIX.rglob("libweir_*.so")]:
             self.assertFalse(" .debug_" in self.call("readelf", "--sections", "--wide", path), path)
 
     @unittest.skipUnless(shutil.which("gdb") and os.environ.get("WEIR_BUILD_TYPE") in ("Debug", "RelWithDebInfo"),
@@ -166,11 +196,12 @@ class Installation(Project):
     def test_gdb_finds_the_debug_component(self):
         (self.folder / "prefix/bin").mkdir(parents=True)
         shutil.copy(PREFIX / "bin/word_count", self.folder / "prefix/bin")
+        self.call("cmake", "--install", BUILD, "--component", "libraries", "--prefix", self.folder / "prefix")
         locate = ["gdb", "-nx", "-batch", "-ex", "info line main", "prefix/bin/word_count"]
         self.assertNotIn("main.cc", self.attempt(*locate).stdout)
         self.call("cmake", "--install", BUILD, "--component", "debug", "--prefix", self.folder / "prefix")
         self.assertIn("main.cc", self.call(*locate))
-        [library] = self.folder.rglob("libweir_runtime.a")
+        [library] = self.folder.rglob("libweir_runtime.so.debug")
         self.assertIn(".debug_line", self.call("readelf", "--sections", "--wide", library))
 
     @unittest.skipUnless(shutil.which("groff"), "needs groff")
@@ -192,6 +223,8 @@ class DebianPackage(Project):
         packages = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         subprocess.run(["cpack", "--config", BUILD / "CPackConfig.cmake", "-B", packages,
                         "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=none"], check=True)
+        cls.packages = list(packages.glob("*.deb"))
+        [cls.libraries] = packages.glob("libweir[0-9]*.deb")
         [cls.programs] = packages.glob("weir_*.deb")
         [cls.examples] = packages.glob("weir-examples_*.deb")
         [cls.development] = packages.glob("libweir-dev_*.deb")
@@ -219,7 +252,7 @@ class DebianPackage(Project):
         return "old.deb"
 
     def test_the_readme_program_counts_words(self):
-        for package in [self.programs, self.development]:
+        for package in [self.libraries, self.programs, self.development]:
             self.call("dpkg-deb", "--extract", package, "root")
         usr = self.folder / "root/usr"
         self.call("bash", "-c", "source root/usr/share/bash-completion/completions/weir && complete -p weir")
@@ -229,7 +262,18 @@ class DebianPackage(Project):
         (self.folder / "CMakeLists.txt").write_text(recipe("find_package", "cmake"))
         self.shell(recipe("find_package", "sh"))
         self.assert_counts_words("build/my_app", usr / "bin/weir")
-        self.assertNotRegex(self.call("readelf", "--dynamic", "build/my_app"), "libcurl|libpq")
+        self.assertNotRegex(self.call("ldd", "build/my_app"), "libcurl|libpq")
+
+    def test_the_programs_start_with_only_the_libraries_of_the_packages_and_of_debian(self):
+        for package in self.packages:
+            self.call("dpkg-deb", "--extract", package, "root")
+        for name in ["weir", *PARQUET, *SAMPLES]:
+            *loader, program = self.on_a_plain_system(f"root/usr/bin/{name}")
+            listed = self.attempt(*loader, "--list", program)
+            self.assertEqual((listed.returncode, listed.stderr), (0, ""))
+            for library in re.findall(r"=> (\S+)", listed.stdout):
+                self.assertRegex(library, rf"^(/usr)?/lib|^{self.folder}/root/", name)
+        self.assertIn("weir", self.call(*self.on_a_plain_system("root/usr/bin/weir"), "--version"))
 
     def test_a_server_needs_no_development_files(self):
         programs, development = self.files(self.programs), self.files(self.development)
@@ -238,10 +282,16 @@ class DebianPackage(Project):
         self.assertLessEqual({"/usr/lib/systemd/system/weir.service", "/usr/share/weir/monitoring/alerts.yml",
                               "/usr/share/weir/monitoring/dashboard.json"}, programs)
         self.assertIn("/usr/share/weir/examples/cafe.cc", development)
-        self.assertIn("librocksdb", self.field(self.programs, "Depends"))
-        self.assertNotIn("-dev", self.field(self.programs, "Depends"))
-        for library in ["librocksdb-dev", "libcurl4-openssl-dev", "libexpat1-dev", "libpq-dev"]:
+        self.assertIn("librocksdb", self.field(self.libraries, "Depends"))
+        for package in [self.programs, self.libraries]:
+            self.assertNotIn("-dev", self.field(package, "Depends") + self.field(package, "Recommends"))
+        for library in ["libboost", "libfmt-dev", "nlohmann-json3-dev"]:
             self.assertIn(library, self.field(self.development, "Depends"))
+
+    def test_each_package_needs_the_libraries_of_its_version(self):
+        name, version = (self.field(self.libraries, field).strip() for field in ["Package", "Version"])
+        for package in set(self.packages) - {self.libraries}:
+            self.assertIn(f"{name} (= {version})", self.field(package, "Depends"))
 
     def test_the_samples_have_a_package_of_their_own(self):
         programs, examples = self.files(self.programs), self.files(self.examples)
@@ -249,11 +299,10 @@ class DebianPackage(Project):
         self.assertIn("/usr/share/man/man1/weir.1", programs)
         self.assertEqual({name for name in examples if "/bin/" in name}, {f"/usr/bin/{name}" for name in SAMPLES})
         self.assertEqual(examples & (programs | self.files(self.development)), set())
-        self.assertIn("librocksdb", self.field(self.examples, "Depends"))
 
     def test_a_prefix_gets_everything_except_the_service(self):
         installed = {f"/usr/{path.relative_to(PREFIX)}" for path in PREFIX.rglob("*") if path.is_file()}
-        packaged = self.files(self.programs) | self.files(self.examples) | self.files(self.development)
+        packaged = set().union(*map(self.files, self.packages))
         self.assertEqual(installed - packaged, set())
         self.assertEqual([name for name in installed if "systemd" in name or "sysusers" in name], [])
 
@@ -280,7 +329,7 @@ class DebianPackage(Project):
     @unittest.skipUnless(os.geteuid() == 0 and shutil.which("systemd-sysusers"), "needs root and systemd-sysusers")
     def test_an_upgrade_from_0_3_keeps_the_samples(self):
         self.dpkg("--install", self.old_package("0.3.0", "usr/bin/orders"))
-        self.dpkg("--auto-deconfigure", "--install", self.examples, self.programs)
+        self.dpkg("--auto-deconfigure", "--install", self.libraries, self.examples, self.programs)
         self.assertIn("--data", self.call("root/usr/bin/orders", "--help"))
 
     @unittest.skipUnless(shutil.which("systemd-analyze"), "needs systemd-analyze")
@@ -303,6 +352,10 @@ class PkgConfig(Project):
         self.shell(recipe("pkg-config", "sh"))
         self.assert_counts_words("my_app", PREFIX / "bin/weir")
 
+    def test_the_command_of_0_7_still_compiles(self):
+        (self.folder / "main.cc").write_text("#include <weir/runtime/result.h>\nint main() {}\n")
+        self.shell("g++ -std=c++20 -O2 main.cc -o my_app $(pkg-config --cflags --libs weir-main)")
+
     def test_each_component_has_a_module(self):
         for name in COMPONENTS + OPTIONAL_COMPONENTS:
             self.assertIn(f"-lweir_{name}", self.call("pkg-config", "--libs", f"weir-{name}").split())
@@ -313,7 +366,7 @@ class PkgConfig(Project):
         self.assertIn("-DWEIR_WITH_REGISTRY_CLIENT", self.call("pkg-config", "--cflags", "weir-registry_client"))
         (self.folder / "main.cc").write_text("int main() {}\n")
         self.shell(recipe("pkg-config", "sh").replace("weir-main", "weir-s3"))
-        self.assertIn("libcurl", self.call("readelf", "--dynamic", "my_app"))
+        self.assertIn("libweir_s3", self.call("readelf", "--dynamic", "my_app"))
 
 
 class Subproject(Project):
@@ -338,7 +391,7 @@ class Subproject(Project):
 class AddSubdirectory(Subproject):
     def test_the_level_that_a_parent_names_applies_to_every_file(self):
         for lines, levels in [
-            ([], {"-O2", "-O1", COLD_LEVEL}),
+            ([], {"-O2", "-Og"}),
             (["set(CMAKE_BUILD_TYPE Debug)"], {"-O0"}),
             (["set(CMAKE_CXX_FLAGS -Os)"], {"-Os"}),
             (["set(CMAKE_BUILD_TYPE Release)", "add_compile_options($<$<CONFIG:Release>:-O3>)"], {"-O3"}),
@@ -381,7 +434,7 @@ class FetchContent(Subproject):
             re.sub(r"find_package.*\n", recipe("FetchContent", "cmake"), recipe("find_package", "cmake")))
         configure, build = recipe("find_package", "sh").splitlines()
         self.shell(configure)
-        self.assertEqual((self.levels("my_app"), self.levels("weir_log")), ({"-O3"}, {"-O2", "-O1", COLD_LEVEL}))
+        self.assertEqual((self.levels("my_app"), self.levels("weir_log")), ({"-O3"}, {"-O2", "-Og"}))
 
         link = self.planned_commands()[-1]
         linked = set(re.findall(r"libweir_(\w+)\.a", link))
@@ -395,8 +448,10 @@ class FetchContent(Subproject):
 
     def link_what_is_already_compiled(self, link):
         """The main build has the same object files, but divides the library cli in two."""
+        for archive, name in set(re.findall(r"(\S*libweir_(\w+)\.a)", link)):
+            libraries = [f"lib/libweir_{part}.so" for part in ([name, "cli_base"] if name == "cli" else [name])]
+            objects = re.findall(r"\S+\.o\b", self.call("ninja", "-C", BUILD, "-t", "commands", "-s", *libraries))
+            self.call("ar", "qcs", "--thin", self.folder / "build" / archive, *(BUILD / path for path in objects))
         [program] = BUILD.glob("apps/CMakeFiles/count_words.dir/**/count_words.cc.o")
-        [runtime] = PREFIX.rglob("libweir_runtime.a")
-        link = link.replace("CMakeFiles/my_app.dir/main.cc.o", str(program))
-        link = link.replace("libweir_cli.a", "libweir_cli.a _deps/weir-build/libweir_cli_base.a")
-        self.shell("cd build\n" + link.replace("_deps/weir-build", str(runtime.parent)))
+        (self.folder / "build/CMakeFiles/my_app.dir").mkdir(parents=True, exist_ok=True)
+        self.shell("cd build\n" + link.replace("CMakeFiles/my_app.dir/main.cc.o", str(program)))
