@@ -205,6 +205,7 @@ Status run_memory(Run& run) {
   parts.group = &group;
   parts.source = &source;
   parts.make_worker = [&](std::uint32_t) { return std::make_unique<GatedWorker>(is_open, order); };
+  parts.make_writer = [&] { return std::make_unique<GatedWorker>(is_open, order); };
   parts.start_offset = [](const TopicPartition&) { return Offset(0); };
   WEIR_TRY_ASSIGN(const std::unique_ptr<SessionEngine> engine,
                   SessionEngine::open(options, std::move(parts), {"messages"}));

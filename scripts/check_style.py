@@ -23,7 +23,7 @@ LARGE_CLASSES = {
     ("log/storage/wal/write_ahead_log.cc", "WriteAheadLog::Core"): 38,
     ("operators/app/app_core.h", "AppCore"): 40,
     ("operators/task/task.h", "Task"): 39,
-    ("runtime/lane/dispatcher.h", "Partition"): 39,
+    ("runtime/lane/dispatcher.h", "Partition"): 38,
     ("runtime/lane/lane_shard.h", "LaneShard"): 31,
     ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 46,
     ("state/schemas/json_schema_node.h", "JsonSchemaNode"): 34,

@@ -20,11 +20,7 @@ constexpr std::uint64_t kAdmittedRecords = 32;
 Dispatcher::Dispatcher(const DispatchOptions& options)
     : options_(options),
       tenants_(options.bytes_max, options.lanes_max),
-      turns_(options.workers, options.alone_max, options.turn_max),
-      outbox_(options.workers),
-      under_way_(options.workers, 0),
-      received_(options.workers, 0),
-      has_all_lanes_(options.workers, false) {}
+      turns_(options.alone_max, options.turn_max) {}
 
 void Dispatcher::assign(std::uint32_t number, const CommittedOffset& committed,
                         std::int32_t generation, Offset log_end, std::uint64_t id) {
@@ -39,22 +35,17 @@ void Dispatcher::assign(std::uint32_t number, const CommittedOffset& committed,
   partition.bytes = bytes;
   partition.epoch = epoch;
   partition.state = State::kOpen;
-  partition.local_worker = number % options_.workers;
   partition.acked = committed.offset;
   partition.tracker = std::make_unique<CommitTracker>(committed.offset, committed.leader_epoch,
                                                       options_.window_max);
   partition.acked_version = partition.tracker->version();
   read_map(partition, committed, log_end);
   tenants_.set_partitions(++assigned_);
-  for (std::uint32_t worker = 0; worker < options_.workers; ++worker) {
-    if (options_.mode == DispatchMode::kSpread || worker == worker_of(number, 0)) {
-      send_command(worker, {.kind = ShardCommand::Kind::kOpen,
-                            .partition = number,
-                            .epoch = epoch,
-                            .generation = generation,
-                            .id = id});
-    }
-  }
+  send_command({.kind = ShardCommand::Kind::kOpen,
+                .partition = number,
+                .epoch = epoch,
+                .generation = generation,
+                .id = id});
 }
 
 bool Dispatcher::is_assigned(std::uint32_t partition) const {
@@ -65,35 +56,26 @@ bool Dispatcher::has_open_partition() const {
   return std::ranges::count(partitions_, State::kOpen, &Partition::state) > 0;
 }
 
-void Dispatcher::send_command(std::uint32_t worker, const ShardCommand& command) {
-  std::vector<ShardMessage>& messages = outbox_[worker];
-  if (messages.empty() || !messages.back().records.empty()) {
-    messages.emplace_back();
+void Dispatcher::send_command(const ShardCommand& command) {
+  if (outbox_.empty() || !outbox_.back().records.empty()) {
+    outbox_.emplace_back();
   }
-  messages.back().commands.push_back(command);
+  outbox_.back().commands.push_back(command);
 }
 
 void Dispatcher::run_suspects(MonotonicTime now) {
   step_windows(now);
-  const std::optional<SuspectTurns::Order> order =
+  const std::optional<ShardCommand> command =
       turns_.next(now, [this](const std::optional<WaitingSuspect>& suspect) {
         return commit_last_attempt(suspect);
       });
-  for (std::uint32_t worker = 0; order.has_value() && worker < options_.workers; ++worker) {
-    if (order->worker.value_or(worker) == worker) {
-      send_command(worker, order->command);
-    }
+  if (command.has_value()) {
+    send_command(*command);
   }
 }
 
 void Dispatcher::command_workers(std::uint32_t number, ShardCommand::Kind kind, std::uint32_t seq) {
-  for (std::uint32_t worker = 0; worker < options_.workers; ++worker) {
-    if (options_.mode == DispatchMode::kSpread || worker == worker_of(number, 0)) {
-      send_command(
-          worker,
-          {.kind = kind, .partition = number, .epoch = partitions_[number].epoch, .seq = seq});
-    }
-  }
+  send_command({.kind = kind, .partition = number, .epoch = partitions_[number].epoch, .seq = seq});
 }
 
 void Dispatcher::drain(std::uint32_t number, Drain drain) {
@@ -104,8 +86,7 @@ void Dispatcher::drain(std::uint32_t number, Drain drain) {
     return;
   }
   partition.state = State::kDraining;
-  partition.draining.assign(options_.workers, options_.mode == DispatchMode::kSpread);
-  partition.draining[worker_of(number, 0)] = true;
+  partition.has_drained = false;
   drop_pending(partition);
   command_workers(number, drain == Drain::kQueued ? ShardCommand::Kind::kDrainQueued
                                                   : ShardCommand::Kind::kDrainRunning);
@@ -114,9 +95,7 @@ void Dispatcher::drain(std::uint32_t number, Drain drain) {
 bool Dispatcher::is_drained(std::uint32_t number) const {
   const Partition& partition = partitions_[number];
   return partition.state == State::kUnassigned ||
-         (partition.state == State::kDraining &&
-          std::find(partition.draining.begin(), partition.draining.end(), true) ==
-              partition.draining.end());
+         (partition.state == State::kDraining && partition.has_drained);
 }
 
 void Dispatcher::release(std::uint32_t number) {
@@ -134,7 +113,7 @@ void Dispatcher::release(std::uint32_t number) {
   drop_spilled(number);
   partition.awaits_commit = false;
   partition.is_throttled = false;
-  partition.pressed = 0;
+  partition.is_pressed = false;
   partition.is_paused = false;
   tenants_.set_partitions(--assigned_);
   command_workers(number, ShardCommand::Kind::kDetach);
@@ -174,14 +153,6 @@ void Dispatcher::offer(std::uint32_t number, RecordBlock block, std::vector<Null
   pump(number, now);
 }
 
-bool Dispatcher::has_congested_worker(std::uint32_t number) const {
-  if (options_.mode == DispatchMode::kLocal) {
-    return under_way_[worker_of(number, 0)] >= options_.batches_max;
-  }
-  return std::any_of(under_way_.begin(), under_way_.end(),
-                     [&](std::uint32_t count) { return count >= options_.batches_max; });
-}
-
 void Dispatcher::pump(std::uint32_t number, MonotonicTime now) {
   Partition& partition = partitions_[number];
   while (!partition.is_held && !partition.awaits_commit && !partition.awaits_claim() &&
@@ -200,7 +171,7 @@ bool Dispatcher::dispatch(std::uint32_t number, Pending& pending, MonotonicTime 
     partition.tracker->skip_batch(held.block.leader_epoch);
     return true;
   }
-  if (has_congested_worker(number)) {
+  if (under_way_ >= options_.batches_max) {
     return false;
   }
   CommitTracker& tracker = *partition.tracker;
@@ -252,12 +223,11 @@ NullableBytes Dispatcher::session_of(const HeldBlock& held, std::uint32_t index,
   return {};
 }
 
-std::vector<Delivery>& Dispatcher::outgoing(std::uint32_t worker) {
-  std::vector<ShardMessage>& messages = outbox_[worker];
-  if (messages.empty()) {
-    messages.emplace_back();
+std::vector<Delivery>& Dispatcher::outgoing() {
+  if (outbox_.empty()) {
+    outbox_.emplace_back();
   }
-  std::vector<Delivery>& records = messages.back().records;
+  std::vector<Delivery>& records = outbox_.back().records;
   if (records.capacity() == 0 && !spare_.empty()) {
     records = std::move(spare_.back());
     spare_.pop_back();
@@ -298,21 +268,18 @@ std::vector<Delivery>& Dispatcher::outgoing(std::uint32_t worker) {
   if (!partition.spilled.empty() && hold_back(partition, *seq, delivery.hash)) [[unlikely]] {
     return;
   }
-  send(partition, held, delivery);
+  send(held, delivery);
 }
 
-void Dispatcher::send(Partition& partition, HeldBlock& held, const Delivery& delivery) {
+void Dispatcher::send(HeldBlock& held, const Delivery& delivery) {
   ++held.readers;
-  const std::uint32_t worker = options_.mode == DispatchMode::kLocal
-                                   ? partition.local_worker
-                                   : spread_worker(delivery.hash, options_.workers);
-  outgoing(worker).push_back(delivery);
+  outgoing().push_back(delivery);
 }
 
-std::vector<ShardMessage> Dispatcher::messages(std::uint32_t worker) {
-  std::vector<ShardMessage> taken = std::exchange(outbox_[worker], {});
+std::vector<ShardMessage> Dispatcher::messages() {
+  std::vector<ShardMessage> taken = std::exchange(outbox_, {});
   for (const ShardMessage& message : taken) {
-    under_way_[worker] += message.records.empty() ? 0U : 1U;
+    under_way_ += message.records.empty() ? 0U : 1U;
   }
   return taken;
 }
@@ -356,14 +323,13 @@ void Dispatcher::finish_record(const Completion& completion, MonotonicTime now) 
   }
 }
 
-[[gnu::flatten]] void Dispatcher::complete(std::uint32_t worker, const Completion& completion,
-                                           MonotonicTime now) {
+[[gnu::flatten]] void Dispatcher::complete(const Completion& completion, MonotonicTime now) {
   if (is_terminal(completion.fate)) {
     finish_record(completion, now);
   } else if (completion.fate == Fate::kDiscarded) {
     ++counters_.discarded;
   } else if (completion.fate == Fate::kSpilled) {
-    take_spilled(worker, completion);
+    take_spilled(completion);
   } else if (Partition& partition = partitions_[completion.partition];
              completion.epoch == partition.epoch) {
     std::erase_if(partition.blocked, [&](const Blocked& one) { return one.seq == completion.seq; });
@@ -411,21 +377,15 @@ void Dispatcher::take_notes(const ShardReport& report, MonotonicTime now) {
   }
   for (const Pressure& pressure : report.pressure) {
     Partition& partition = partitions_[pressure.partition];
-    if (pressure.epoch != partition.epoch || partition.state == State::kUnassigned) {
-      continue;
-    }
-    if (pressure.is_high) {
-      ++partition.pressed;
-    } else {
-      WEIR_ASSERT(partition.pressed > 0);
-      --partition.pressed;
+    if (pressure.epoch == partition.epoch && partition.state != State::kUnassigned) {
+      partition.is_pressed = pressure.is_high;
     }
   }
 }
 
-void Dispatcher::take(std::uint32_t worker, ShardReport& report, MonotonicTime now) {
+void Dispatcher::take(ShardReport& report, MonotonicTime now) {
   for (const Completion& completion : report.completions) {
-    complete(worker, completion, now);
+    complete(completion, now);
   }
   take_notes(report, now);
   for (const Hunger& hunger : report.hungry) {
@@ -441,17 +401,17 @@ void Dispatcher::take(std::uint32_t worker, ShardReport& report, MonotonicTime n
   for (const Drained& drained : report.drained) {
     Partition& partition = partitions_[drained.partition];
     if (drained.epoch == partition.epoch && partition.state == State::kDraining) {
-      partition.draining[worker] = false;
+      partition.has_drained = true;
     }
   }
   if (report.stop.has_value() && !stop_.has_value()) {
     stop_ = std::move(report.stop);
   }
   counters_.order_violations += report.order_violations;
-  turns_.take(worker, report);
-  has_all_lanes_[worker] = report.is_full.value_or(has_all_lanes_[worker]);
-  under_way_[worker] -= report.batches_received;
-  received_[worker] += report.batches_received;
+  turns_.take(report);
+  has_all_lanes_ = report.is_full.value_or(has_all_lanes_);
+  under_way_ -= report.batches_received;
+  received_ += report.batches_received;
   report.clear();
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     Partition& partition = partitions_[number];
@@ -502,11 +462,9 @@ std::uint8_t Dispatcher::pause_reasons(const Partition& partition) const {
     return holds ? static_cast<unsigned>(name) : 0U;
   };
   const bool is_over = partition.state == State::kDraining || stop_.has_value();
-  const bool has_all_lanes =
-      std::find(has_all_lanes_.begin(), has_all_lanes_.end(), true) != has_all_lanes_.end();
   const bool is_uncommitted =
       partition.is_held || partition.awaits_commit || partition.at_gate.has_value();
-  // What is pending waits for room in the window or for a commit, else for its worker. A claim
+  // What is pending waits for room in the window or for a commit, else for the pool. A claim
   // takes too little time to pause for it.
   const bool is_congested = !partition.pending.empty() && !partition.is_window_full &&
                             !is_uncommitted && !partition.awaits_claim();
@@ -515,10 +473,10 @@ std::uint8_t Dispatcher::pause_reasons(const Partition& partition) const {
       is_spill_full_ && (!partition.spilled.empty() || tenants_.records(number) > 0);
   return static_cast<std::uint8_t>(reason(is_over, PauseReason::kHandOver) |
                                    reason(is_congested, PauseReason::kWorkers) |
-                                   reason(partition.pressed > 0, PauseReason::kStash) |
+                                   reason(partition.is_pressed, PauseReason::kStash) |
                                    reason(partition.is_window_full, PauseReason::kWindow) |
                                    reason(partition.is_over_bytes, PauseReason::kBytes) |
-                                   reason(has_all_lanes, PauseReason::kLanes) |
+                                   reason(has_all_lanes_, PauseReason::kLanes) |
                                    reason(is_uncommitted, PauseReason::kUncommitted) |
                                    reason(is_spilled, PauseReason::kSpilled));
 }

@@ -28,28 +28,14 @@
 
 namespace weir::internal {
 
-enum class DispatchMode : std::uint8_t {
-  kLocal,   // a partition's worker has all its lanes; for partitions >= workers
-  kSpread,  // sessions over all workers by their hash; one partition uses all of them
-};
-
-inline constexpr std::size_t kSlots = 4'096;
-
-// The worker of a session in mode kSpread. The lane tables use lower bits of the hash.
-constexpr std::uint32_t spread_worker(std::uint64_t session_hash, std::uint32_t workers) {
-  return static_cast<std::uint32_t>((session_hash >> 52U) * workers / kSlots);
-}
-
 // The bit above says something else.
 inline constexpr std::uint16_t kExtractorsMax = kUnorderedNullSessions;
 
 struct DispatchOptions {
-  std::uint32_t workers = 1;
-  DispatchMode mode = DispatchMode::kLocal;
   bool has_unordered_null_sessions = false;  // records without a key wait for nobody
   std::size_t window_max = 1U << 22U;        // records of a partition that a commit may wait for
   std::uint64_t bytes_max = 256U << 20U;     // of all blocks held; exceeded by one poll at most
-  std::uint32_t batches_max = 4;             // messages under way to a worker
+  std::uint32_t batches_max = 4;             // messages under way to the pool
   bool spills_hot = false;                   // as the workers' LaneOptions say
   std::size_t spilled_max = 1U << 22U;  // records left to the log; exceeded by one poll at most
   std::uint32_t refill_records = 512;   // read again at once
@@ -117,18 +103,15 @@ struct DispatchCounters {
   std::uint64_t vanished = 0;            // and that it had no longer when their turn came
 };
 
-// Tier one, a pure state machine: accepts fetched records, gives each to the worker of its session,
-// collects what became of it and says what may be committed. It
-// owns every fetched block until nobody reads it.
-//
-// A "worker" here is a LanePool; an engine whose threads share all sessions has one.
+// Tier one, a pure state machine: accepts fetched records, gives them to the LanePool, collects what
+// became of them and says what may be committed. It owns every fetched block until nobody reads it.
 //
 // Inputs are the calls below; outputs are messages(), pauses(), gaps() and what begin_commit()
 // returns, which the driver takes after each round.
 //
-// Ordering:  messages of a worker are delivered in order, reports of a worker too.
-// Bounds:    a partition whose window is full, whose worker has batches_max messages under way or
-//            whose stash is high keeps the rest of its blocks, in order, and is paused alone.
+// Ordering:  messages are delivered in order, and so are reports.
+// Bounds:    a partition whose window is full or whose stash is high keeps the rest of its blocks,
+//            in order, and is paused alone. So does each while batches_max messages are under way.
 //            Bytes: above three quarters the partitions above their share, at bytes_max all.
 //            With spills_hot a session that its lane has no room for is left to the log first;
 //            partitions that have one pause at spilled_max. So do those with a tenant's backlog.
@@ -182,10 +165,10 @@ class Dispatcher {
   // `sessions`: of each record, borrowing from the block; empty: the keys.
   void offer(std::uint32_t number, RecordBlock block, std::vector<NullableBytes> sessions,
              MonotonicTime now);
-  // A worker's report, cleared by the call.
-  void take(std::uint32_t worker, ShardReport& report, MonotonicTime now);
-  // Messages for `worker`, in order, since the last call.
-  std::vector<ShardMessage> messages(std::uint32_t worker);
+  // The pool's report, cleared by the call.
+  void take(ShardReport& report, MonotonicTime now);
+  // Messages for the pool, in order, since the last call.
+  std::vector<ShardMessage> messages();
   // Gives a vector's memory back for the next message.
   void recycle(std::vector<Delivery> records);
   // Its effects wait for a commit and are too many: nothing more of it is dispatched.
@@ -273,12 +256,11 @@ class Dispatcher {
   struct Partition {
     State state = State::kUnassigned;
     std::uint32_t epoch = 0;
-    std::uint32_t local_worker = 0;          // of mode kLocal
     std::unique_ptr<CommitTracker> tracker;  // assigned only
     std::optional<FinishedRecords> finished;
     std::deque<Pending> pending;
-    std::uint32_t pressed = 0;   // workers whose stash is high
-    std::vector<bool> draining;  // workers that have not drained yet
+    bool is_pressed = false;   // its stash is high
+    bool has_drained = false;  // the pool has answered drain()
     std::uint64_t bytes = 0;
     bool is_paused = false;  // what the driver was told
     bool is_window_full = false;
@@ -315,11 +297,7 @@ class Dispatcher {
     bool awaits_claim() const { return claim == Claim::kIdle || claim == Claim::kDemanded; }
   };
 
-  std::uint32_t worker_of(std::uint32_t partition, std::uint64_t hash) const {
-    return options_.mode == DispatchMode::kLocal ? partition % options_.workers
-                                                 : spread_worker(hash, options_.workers);
-  }
-  void send_command(std::uint32_t worker, const ShardCommand& command);
+  void send_command(const ShardCommand& command);
   void command_workers(std::uint32_t number, ShardCommand::Kind kind, std::uint32_t seq = 0);
   void update_throttle(std::uint32_t number);
   void pump(std::uint32_t number, MonotonicTime now);
@@ -328,12 +306,12 @@ class Dispatcher {
   bool exceeds_lane_map(const Partition& partition, const HeldBlock& held,
                         std::uint32_t index) const;
   void route(std::uint32_t number, Partition& partition, HeldBlock& held, const Pending& pending);
-  // Where the worker's next records go.
-  std::vector<Delivery>& outgoing(std::uint32_t worker);
+  // Where the next records go.
+  std::vector<Delivery>& outgoing();
   NullableBytes session_of(const HeldBlock& held, std::uint32_t index, std::uint64_t* hash) const;
   void drop_block(std::uint32_t id);
   void drop_pending(Partition& partition);
-  void complete(std::uint32_t worker, const Completion& completion, MonotonicTime now);
+  void complete(const Completion& completion, MonotonicTime now);
   void finish_record(const Completion& completion, MonotonicTime now);
   // What former owners know of the record; true when one of them finished it.
   bool recall(Partition& partition, std::uint64_t seq, Delivery& delivery);
@@ -342,13 +320,12 @@ class Dispatcher {
   void take_notes(const ShardReport& report, MonotonicTime now);
   std::uint8_t pause_reasons(const Partition& partition) const;
   void update_bytes_pause(Partition& partition);
-  bool has_congested_worker(std::uint32_t number) const;
-  void send(Partition& partition, HeldBlock& held, const Delivery& delivery);
+  void send(HeldBlock& held, const Delivery& delivery);
 
   // dispatcher_spill.cc
   // True: the record's session is left to the log, and so is the record.
   bool hold_back(Partition& partition, std::uint64_t seq, std::uint64_t hash);
-  void take_spilled(std::uint32_t worker, const Completion& completion);
+  void take_spilled(const Completion& completion);
   void take_hunger(const Hunger& hunger);
   void want(std::uint32_t number, std::uint64_t hash);
   std::optional<Refill> next_session_refill();
@@ -395,15 +372,15 @@ class Dispatcher {
   HeldBlocks blocks_;
   TenantBacklogs tenants_;
   SuspectTurns turns_;
-  std::vector<std::vector<ShardMessage>> outbox_;               // by worker
-  std::vector<std::uint32_t> under_way_;                        // messages, by worker
-  std::vector<std::uint64_t> received_;                         // of them, ever
+  std::vector<ShardMessage> outbox_;
+  std::uint32_t under_way_ = 0;                                 // messages with records
+  std::uint64_t received_ = 0;                                  // of them, ever
   std::deque<std::pair<std::uint32_t, std::uint64_t>> wanted_;  // partitions and spilled sessions
   bool is_spill_full_ = false;
   std::optional<std::uint32_t> overrun_;
   bool has_overrun_ = false;
-  bool is_tenants_turn_ = false;     // of the refills
-  std::vector<bool> has_all_lanes_;  // by worker
+  bool is_tenants_turn_ = false;  // of the refills
+  bool has_all_lanes_ = false;
   std::vector<std::vector<Delivery>> spare_;
   std::vector<PartitionCommit> in_flight_;
   std::vector<SkippedGap> gaps_;

@@ -132,11 +132,8 @@ std::uint32_t Dispatcher::failing_in(const CommittedOffset& committed) {
 }
 
 void Dispatcher::set_failing_elsewhere(std::uint32_t sessions) {
-  if (std::exchange(failing_elsewhere_, sessions) == sessions) {
-    return;
-  }
-  for (std::uint32_t worker = 0; worker < options_.workers; ++worker) {
-    send_command(worker, {.kind = ShardCommand::Kind::kFailingElsewhere, .seq = sessions});
+  if (std::exchange(failing_elsewhere_, sessions) != sessions) {
+    send_command({.kind = ShardCommand::Kind::kFailingElsewhere, .seq = sessions});
   }
 }
 

@@ -408,11 +408,11 @@ void Dispatcher::skip_blocked(std::uint32_t number, Blocked& blocked, MonotonicT
       high = middle;
     }
   }
-  send_command(worker_of(number, blocked.session_hash), {.kind = ShardCommand::Kind::kSkipBlocked,
-                                                         .partition = number,
-                                                         .epoch = partition.epoch,
-                                                         .seq = static_cast<std::uint32_t>(end),
-                                                         .id = blocked.session_hash});
+  send_command({.kind = ShardCommand::Kind::kSkipBlocked,
+                .partition = number,
+                .epoch = partition.epoch,
+                .seq = static_cast<std::uint32_t>(end),
+                .id = blocked.session_hash});
 }
 
 // Only the first unfinished record is timed, so an outage costs a partition one record per timeout.
@@ -440,8 +440,7 @@ void Dispatcher::check_gaps(MonotonicTime now) {
     }
     partition.skipping = first;
     partition.skipping_since = now;
-    send_command(worker_of(number, partition.tracker->session_of(first)),
-                 {.kind = ShardCommand::Kind::kSkip,
+    send_command({.kind = ShardCommand::Kind::kSkip,
                   .partition = number,
                   .epoch = partition.epoch,
                   .seq = static_cast<std::uint32_t>(first),

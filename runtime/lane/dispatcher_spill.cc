@@ -36,7 +36,7 @@ bool Dispatcher::watch_floods(std::size_t backlog_min, MonotonicTime now) {
   return has_backlog;
 }
 
-void Dispatcher::take_spilled(std::uint32_t worker, const Completion& completion) {
+void Dispatcher::take_spilled(const Completion& completion) {
   Partition& partition = partitions_[completion.partition];
   if (completion.epoch != partition.epoch || partition.tracker == nullptr) {
     return;  // the next owner's
@@ -44,10 +44,9 @@ void Dispatcher::take_spilled(std::uint32_t worker, const Completion& completion
   const std::uint64_t seq = partition.tracker->widen(completion.seq);
   const std::uint64_t hash = partition.tracker->session_of(seq);
   const auto unsent =
-      std::count_if(outbox_[worker].begin(), outbox_[worker].end(),
+      std::count_if(outbox_.begin(), outbox_.end(),
                     [](const ShardMessage& message) { return !message.records.empty(); });
-  const std::uint64_t barrier =
-      received_[worker] + under_way_[worker] + static_cast<std::uint64_t>(unsent);
+  const std::uint64_t barrier = received_ + under_way_ + static_cast<std::uint64_t>(unsent);
   ++counters_.spilled;
   partition.spilled.give_back(hash, seq, barrier);
 }
@@ -100,7 +99,7 @@ void Dispatcher::send_copy(Partition& partition, Delivery delivery, std::uint64_
   partition.bytes += held.bytes;
   tenants_.charge({delivery.partition, tenant}, held.bytes);
   delivery.record = &held.block.records.front();
-  send(partition, held, delivery);
+  send(held, delivery);
   drop_block(delivery.block);
 }
 
@@ -144,17 +143,16 @@ std::optional<Refill> Dispatcher::next_session_refill() {
     if (partition.state != State::kOpen || !partition.spilled.contains(hash)) {
       continue;
     }
-    const std::uint64_t received = received_[worker_of(number, hash)];
     Refill refill{
         .partition = number, .epoch = partition.epoch, .session_hash = hash, .offsets = {}};
     for (const std::uint64_t seq :
-         partition.spilled.next(hash, received, options_.refill_records)) {
+         partition.spilled.next(hash, received_, options_.refill_records)) {
       refill.offsets.push_back(partition.tracker->offset_of(seq));
     }
     if (!refill.offsets.empty()) {
       return refill;
     }
-    wanted_.emplace_back(number, hash);  // its worker has not received everything yet
+    wanted_.emplace_back(number, hash);  // the pool has not received everything yet
   }
   return std::nullopt;
 }
@@ -189,7 +187,7 @@ void Dispatcher::deliver_refill(const Refill& refill, std::uint64_t seq, std::ui
     delivery.crashes = crashed->second;
   }
   if (!options_.spills_tenants) {
-    send(partition, held, delivery);
+    send(held, delivery);
   } else if (!refill.is_tenant || !partition.spilled.hold_back(delivery.hash, seq)) {
     // The tenant whose room it was read for pays, even if the session has another one by now.
     send_copy(partition, delivery, refill.is_tenant ? refill.session_hash : tenant_of(delivery));
@@ -243,8 +241,7 @@ void Dispatcher::refill_session(const Refill& refill, std::uint32_t block) {
     next += is_there ? 1U : 0U;
   }
   if (partition.spilled.end_when_empty(refill.session_hash)) {
-    send_command(worker_of(refill.partition, refill.session_hash),
-                 {.kind = ShardCommand::Kind::kEndSpill,
+    send_command({.kind = ShardCommand::Kind::kEndSpill,
                   .partition = refill.partition,
                   .epoch = refill.epoch,
                   .id = refill.session_hash});

@@ -32,15 +32,13 @@ LanePool::LanePool(const PoolOptions& options, const Clock& clock,
                    std::vector<std::unique_ptr<LaneWorker>> workers,
                    std::unique_ptr<LaneWorker> writer, LaneOutbox::Notify notify)
     : options_(options), outbox_(std::move(notify)), scheduler_(options, clock, outbox_) {
-  const WorkerRole role = writer != nullptr ? WorkerRole::kHandler : WorkerRole::kSole;
   runners_.reserve(workers.size());
   for (std::unique_ptr<LaneWorker>& worker : workers) {
-    runners_.push_back(std::make_unique<LaneRunner>(scheduler_, outbox_, std::move(worker), role));
+    runners_.push_back(
+        std::make_unique<LaneRunner>(scheduler_, outbox_, std::move(worker), WorkerRole::kHandler));
   }
-  if (writer != nullptr) {
-    writer_ =
-        std::make_unique<LaneRunner>(scheduler_, outbox_, std::move(writer), WorkerRole::kWriter);
-  }
+  writer_ =
+      std::make_unique<LaneRunner>(scheduler_, outbox_, std::move(writer), WorkerRole::kWriter);
 }
 
 Status LanePool::start() {
@@ -48,13 +46,11 @@ Status LanePool::start() {
     return {};
   }
   WEIR_TRY(add_threads(options_.workers_min));
-  if (writer_ != nullptr) {
-    try {
-      writer_->start_thread();
-      monitor_ = std::thread([this] { monitor(); });
-    } catch (const std::system_error& error) {
-      return thread_refused(error);
-    }
+  try {
+    writer_->start_thread();
+    monitor_ = std::thread([this] { monitor(); });
+  } catch (const std::system_error& error) {
+    return thread_refused(error);
   }
   return {};
 }
@@ -68,9 +64,7 @@ void LanePool::stop() {
     runner->join();
   }
   scheduler_.stop(LaneScheduler::Stage::kWriterStopped);
-  if (writer_ != nullptr) {
-    writer_->join();
-  }
+  writer_->join();
 }
 
 bool LanePool::run_round() {
@@ -78,7 +72,7 @@ bool LanePool::run_round() {
   for (const auto& runner : runners_) {
     has_worked = runner->run_round() || has_worked;
   }
-  return (writer_ != nullptr && writer_->run_round()) || has_worked;
+  return writer_->run_round() || has_worked;
 }
 
 std::optional<MonotonicTime> LanePool::next_due() const {
@@ -86,7 +80,7 @@ std::optional<MonotonicTime> LanePool::next_due() const {
   for (const auto& runner : runners_) {
     due = earlier_due(due, runner->next_due());
   }
-  return writer_ != nullptr ? earlier_due(due, writer_->next_due()) : due;
+  return earlier_due(due, writer_->next_due());
 }
 
 Status LanePool::add_threads(std::uint32_t count) {

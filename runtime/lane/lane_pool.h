@@ -10,12 +10,12 @@
 namespace weir::internal {
 
 // Owns a set of lanes and the threads that serve them: handler threads, whose number follows the
-// load, a writer and a monitor. Without a writer, a single worker does all three jobs.
+// load, a writer and a monitor.
 //
 // Threading: confined to the polling thread, except for scheduler() and outbox().
 class LanePool {
  public:
-  // Requires: options.workers_max workers; exactly one if `writer` is null.
+  // Requires: options.workers_max workers.
   LanePool(const PoolOptions& options, const Clock& clock,
            std::vector<std::unique_ptr<LaneWorker>> workers, std::unique_ptr<LaneWorker> writer,
            LaneOutbox::Notify notify);

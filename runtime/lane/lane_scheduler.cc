@@ -54,10 +54,9 @@ WorkerState& LaneScheduler::add_worker(LaneWorker& worker, WorkerRole role) {
   state.worker = &worker;
   state.role = role;
   state.number = static_cast<std::uint32_t>(workers_.size() - 1);
-  if (role != WorkerRole::kHandler) {
+  if (role == WorkerRole::kWriter) {
     writer_ = &state;
-  }
-  if (role != WorkerRole::kWriter) {
+  } else {
     threadless_.push_back(state.number);
   }
   return state;
@@ -77,9 +76,6 @@ void LaneScheduler::send(std::vector<ShardMessage> messages) {
       inbox_.add(std::move(message), now_, do_workers_keep_up);
     }
     distribute();
-    if (writer_->role == WorkerRole::kSole) {
-      wake_thread(*writer_);
-    }
   }
   outbox_.announce();
 }
@@ -254,8 +250,6 @@ MonotonicTime LaneScheduler::begin_round(WorkerState& worker) {
   worker.pace.begin_round(now_);
   if (&worker == writer_) {
     worker.flushes = std::exchange(flushes_, 0);
-  }
-  if (worker.role == WorkerRole::kWriter) {
     return now_;
   }
   for (auto& [run, outcome] : worker.external_outcomes) {
@@ -290,7 +284,7 @@ MonotonicTime LaneScheduler::begin_round(WorkerState& worker) {
   if (succeeded.number != 0) {
     end_attempt(succeeded, Outcome::ok());
   }
-  if (worker.pace.is_round_over() || (&worker == writer_ && flushes_ > 0)) {
+  if (worker.pace.is_round_over()) {
     worker.was_cut = true;
     return false;
   }
@@ -376,9 +370,6 @@ bool LaneScheduler::end_round(WorkerState& worker) {
 bool LaneScheduler::wait(WorkerState& worker, std::optional<MonotonicTime> due) {
   const MonotonicTime idle_since = system_clock().monotonic();
   const MutexLock lock(mutex_);
-  if (worker.role == WorkerRole::kSole) {
-    due = earlier_due(due, shard_.next_due());
-  }
   const std::uint32_t weight = worker.role == WorkerRole::kWriter ? 0 : 1;
   while (!worker.is_woken && !is_stopped(worker)) {
     Duration left = due.has_value() ? *due - clock_.monotonic() : kSleepMax;

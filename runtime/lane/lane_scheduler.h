@@ -33,7 +33,6 @@ struct PoolOptions {
 enum class WorkerRole : std::uint8_t {
   kHandler,  // runs attempts
   kWriter,   // writes dead-letter records and flushes
-  kSole,     // does both and runs the timers, as the only worker of its lanes
 };
 
 // What the scheduler knows about one worker. Guarded by the scheduler's mutex.

@@ -110,34 +110,28 @@ RunningSlot* RunningRecords::slots() const {
 
 Result<std::unique_ptr<RunningRecords>> RunningRecords::open(FileSystem& files,
                                                              const std::string& path,
-                                                             std::uint32_t workers,
                                                              const Clock& clock,
-                                                             std::uint32_t slots_each) {
+                                                             std::uint32_t slot_count) {
   WEIR_TRY(files.create_directories(parent_path(path)));
   WEIR_TRY_ASSIGN(std::unique_ptr<FileLock> lock, files.lock(path + ".lock", "a session engine"));
   std::uint32_t id = 0;
   const std::vector<RunningSlot> suspects = read_suspects(files, path, id);
   id = id != 0 ? id : static_cast<std::uint32_t>(entropy_seed() % UINT32_MAX) + 1;
-  const std::size_t running = std::size_t{workers} * slots_each;
-  const std::string bytes = empty_file(running + suspects.size(), suspects, id);
+  const std::string bytes = empty_file(slot_count + suspects.size(), suspects, id);
   // In one step: a process that ends here must not lose who is suspected.
   WEIR_TRY(replace_file_unsynced(files, path, ByteView(bytes)));
   WEIR_TRY_ASSIGN(std::unique_ptr<SharedMapping> mapping,
                   files.map(path, bytes.size(), /*writable=*/true));
-  std::unique_ptr<RunningRecords> records(new RunningRecords(std::move(lock), std::move(mapping)));
-  records->running_slots_ = running;
+  std::unique_ptr<RunningRecords> records(
+      new RunningRecords(std::move(lock), std::move(mapping), slot_count, wall_of(clock)));
   records->id_ = id;
-  for (std::uint32_t worker = 0; worker < workers; ++worker) {
-    records->workers_.emplace_back(records->slots() + std::size_t{worker} * slots_each, slots_each,
-                                   wall_of(clock));
-  }
   for (std::size_t i = 0; i < suspects.size(); ++i) {
     const RunningSlot& slot = suspects[i];
     const std::uint64_t crashes = std::min<std::uint64_t>((slot.started & 0xffU) + 1, 255);
     records->suspects_[slot.partition].push_back(
         {.offset = Offset(static_cast<std::int64_t>(slot.offset) - 1),
          .crashes = static_cast<std::uint8_t>(crashes),
-         .at = running + i});
+         .at = slot_count + i});
   }
   return records;
 }

@@ -26,11 +26,11 @@ struct RunningSlot {
 };
 static_assert(sizeof(RunningSlot) == 24);
 
-// The slots of one worker. What a thread has stored is in the page cache whatever ends the process,
+// The slots of the pool. What a thread has stored is in the page cache whatever ends the process,
 // so plain stores do; the offset is the last of them, or a slot could name a record that never ran.
 //
 // Bounds:    attempts beyond its slots are not recorded.
-// Threading: the worker's.
+// Threading: guarded by the lock of the LaneScheduler.
 class RunningSlots {
  public:
   static constexpr std::uint32_t kNoSlot = UINT32_MAX;
@@ -75,8 +75,8 @@ class RunningSlots {
 // occupied are suspects: they stay in the file until their counts are committed, so that a process
 // that ends before does not forget them.
 //
-// Bounds:    `slots_each` per worker, kSuspectsMax of former processes, the latest.
-// Threading: the polling thread's; each RunningSlots its worker's.
+// Bounds:    `slot_count` running records, kSuspectsMax of former processes, the latest.
+// Threading: the polling thread's; except for running().
 class RunningRecords {
  public:
   static constexpr std::uint32_t kSlotsOfWorker = 1'024;
@@ -89,8 +89,8 @@ class RunningRecords {
   // Takes over the file at `path`, made if absent. One that cannot be read is replaced, with a
   // line that says so. Errors: kLocked (another engine writes it), kNoSpace, kIo.
   static Result<std::unique_ptr<RunningRecords>> open(FileSystem& files, const std::string& path,
-                                                      std::uint32_t workers, const Clock& clock,
-                                                      std::uint32_t slots_each = kSlotsOfWorker);
+                                                      const Clock& clock,
+                                                      std::uint32_t slot_count = kSlotsOfWorker);
   // A process that comes here was ended by no record.
   ~RunningRecords();
   RunningRecords(const RunningRecords&) = delete;
@@ -98,7 +98,7 @@ class RunningRecords {
 
   // Identifies the file across processes: a random number from 1 to 2^32 - 1.
   std::uint32_t id() const { return id_; }
-  RunningSlots& of_worker(std::uint32_t worker) { return workers_[worker]; }
+  RunningSlots& running() { return running_; }
 
   // Records of a partition that ran when a process ended, and how often that was so; but for those
   // that were forgotten. So are now those at or above `log_end` (kNoOffset: unknown): the log has
@@ -116,17 +116,21 @@ class RunningRecords {
     std::uint8_t crashes = 0;
     std::size_t at = 0;  // slot
   };
-  RunningRecords(std::unique_ptr<FileLock> lock, std::unique_ptr<SharedMapping> mapping)
-      : lock_(std::move(lock)), mapping_(std::move(mapping)) {}
+  RunningRecords(std::unique_ptr<FileLock> lock, std::unique_ptr<SharedMapping> mapping,
+                 std::uint32_t slot_count, std::uint64_t wall)
+      : lock_(std::move(lock)),
+        mapping_(std::move(mapping)),
+        running_(slots(), slot_count, wall),
+        running_slots_(slot_count) {}
   RunningSlot* slots() const;
   template <class IsSettled>
   void forget(std::uint64_t partition, IsSettled is_settled);
 
   std::unique_ptr<FileLock> lock_;
   std::unique_ptr<SharedMapping> mapping_;
-  std::vector<RunningSlots> workers_;
+  RunningSlots running_;
+  std::size_t running_slots_;
   std::uint32_t id_ = 0;
-  std::size_t running_slots_ = 0;                                     // of all workers
   std::unordered_map<std::uint64_t, std::vector<Suspect>> suspects_;  // by partition_id()
 };
 

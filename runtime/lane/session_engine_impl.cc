@@ -64,14 +64,10 @@ SessionEngine::Parts with_serial_tenant_of(SessionEngine::Parts parts) {
   return parts;
 }
 
-DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t pools,
-                                 const SessionEngine::Parts& parts) {
+DispatchOptions dispatch_options(const SessionOptions& options, const SessionEngine::Parts& parts) {
   const std::size_t lane_map_bytes_max = parts.lane_map_bytes_max;
   const bool has_tenants = spills_tenants(options, parts);
-  const bool is_spread = pools > 1 && options.dispatch == SessionDispatch::kSpread;
-  return {.workers = pools,
-          .mode = is_spread ? DispatchMode::kSpread : DispatchMode::kLocal,
-          .has_unordered_null_sessions = options.has_unordered_null_sessions,
+  return {.has_unordered_null_sessions = options.has_unordered_null_sessions,
           .window_max = backlog_limit(options.window_records_max, has_tenants),
           .bytes_max = held_bytes_max(options),
           .spills_hot = options.hot == HotSession::kSpill,
@@ -125,57 +121,43 @@ SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
       own_lease_(*parts_.clock),
       lease_(parts_.lease != nullptr ? *parts_.lease : own_lease_),
       lease_keeper_(lease_),
-      dispatcher_(dispatch_options(options, pool_count(), parts_)),
+      dispatcher_(dispatch_options(options, parts_)),
       desk_(*parts_.clock) {
   open_running_records();
   if (parts_.spill_source != nullptr && parts_.log_start) {
     spill_reader_.emplace(*parts_.spill_source, parts_.log_start, kRefillBytesMax);
   }
-  pools_.reserve(pool_count());
-  for (std::uint32_t number = 0; number < pool_count(); ++number) {
-    pools_.push_back(make_pool(number));
-  }
+  pool_ = make_pool();
 }
 
-std::unique_ptr<LanePool> SessionEngineImpl::make_pool(std::uint32_t number) {
-  const bool is_shared = parts_.make_writer != nullptr;
+std::unique_ptr<LanePool> SessionEngineImpl::make_pool() {
   const PoolOptions pool{
       .lanes = lane_options(options_, parts_),
-      .seed = options_.seed + number,
-      .workers_min = is_shared ? options_.workers : 1,
-      .workers_max = is_shared ? session_workers_max(options_) : 1,
+      .seed = options_.seed,
+      .workers_min = options_.workers,
+      .workers_max = session_workers_max(options_),
       .worker_idle = options_.worker_idle,
       .has_threads = options_.has_threads,
-      .running_slots = running_records_ != nullptr ? &running_records_->of_worker(number) : nullptr,
+      .running_slots = running_records_ != nullptr ? &running_records_->running() : nullptr,
       .lease = &lease_};
   std::vector<std::unique_ptr<LaneWorker>> workers;
   workers.reserve(pool.workers_max);
   for (std::uint32_t i = 0; i < pool.workers_max; ++i) {
-    workers.push_back(parts_.make_worker(number + i));
+    workers.push_back(parts_.make_worker(i));
   }
-  return std::make_unique<LanePool>(pool, *parts_.clock, std::move(workers),
-                                    is_shared ? parts_.make_writer() : nullptr,
+  return std::make_unique<LanePool>(pool, *parts_.clock, std::move(workers), parts_.make_writer(),
                                     [this](LaneOutbox::Urgency urgency) { notify(urgency); });
-}
-
-LanePool* SessionEngineImpl::pool_of(std::uint32_t worker) {
-  const std::uint32_t number = parts_.make_writer ? 0 : worker;
-  return number < pools_.size() ? pools_[number].get() : nullptr;
 }
 
 SessionEngineImpl::~SessionEngineImpl() {
   if (is_joined_ && !is_closed_) {
     abandon();  // no callback may come after this
   }
-  for (const auto& pool : pools_) {
-    pool->stop();
-  }
+  pool_->stop();
 }
 
 Status SessionEngineImpl::start(std::vector<std::string> topics) {
-  for (const auto& pool : pools_) {
-    WEIR_TRY(pool->start());
-  }
+  WEIR_TRY(pool_->start());
   topics_ = std::move(topics);
   WEIR_TRY(parts_.group->join(topics_, {}, *this));
   is_joined_ = true;
@@ -195,35 +177,25 @@ void SessionEngineImpl::notify(LaneOutbox::Urgency urgency) {
 }
 
 void SessionEngineImpl::wake() {
-  for (const auto& pool : pools_) {
-    pool->scheduler().wake_all();
-  }
+  pool_->scheduler().wake_all();
   notify(LaneOutbox::Urgency::kInterruptPoll);
 }
 
-void SessionEngineImpl::finish(std::uint32_t worker, RunId run, Outcome outcome) {
-  if (LanePool* const pool = pool_of(worker)) {
-    pool->scheduler().finish_external(run, std::move(outcome));
-  }
+void SessionEngineImpl::finish(RunId run, Outcome outcome) {
+  pool_->scheduler().finish_external(run, std::move(outcome));
 }
 
-void SessionEngineImpl::answer_letter(std::uint32_t worker, RunId letter, bool ok) {
-  if (LanePool* const pool = pool_of(worker)) {
-    pool->scheduler().answer_letter(letter, ok);
-  }
+void SessionEngineImpl::answer_letter(RunId letter, bool ok) {
+  pool_->scheduler().answer_letter(letter, ok);
 }
 
 void SessionEngineImpl::send_messages() {
-  for (std::uint32_t pool = 0; pool < pools_.size(); ++pool) {
-    pools_[pool]->scheduler().send(dispatcher_.messages(pool));
-  }
+  pool_->scheduler().send(dispatcher_.messages());
 }
 
 void SessionEngineImpl::renew_lease() {
   if (lease_keeper_.renew(*parts_.group, assignment_.size() + starting_.size())) {
-    for (const auto& pool : pools_) {
-      pool->scheduler().resume();
-    }
+    pool_->scheduler().resume();
   } else if (options_.gap_timeout > Duration::zero() && !assignment_.empty()) {
     gap_checks_from_ = now() + options_.gap_timeout;
   }
@@ -235,25 +207,20 @@ bool SessionEngineImpl::exchange() {
     const MutexLock lock(mutex_);
     has_reports_ = false;
   }
-  bool has_worked = false;
   send_messages();
-  for (std::uint32_t pool = 0; pool < pools_.size(); ++pool) {
-    if (!options_.has_threads) {
-      has_worked = pools_[pool]->run_round() || has_worked;
-    }
-    pools_[pool]->outbox().take(outbox_);
-    has_worked = has_worked || !outbox_.empty();
-    for (ShardReport& report : outbox_.reports) {
-      dispatcher_.take(pool, report, now());
-    }
-    for (std::vector<Delivery>& records : outbox_.spare) {
-      dispatcher_.recycle(std::move(records));
-    }
-    flushes_left_ -= outbox_.flushes;
-    if (!outbox_.flush_error.ok() && flush_failure_.ok()) {
-      ++commit_failures_;
-      flush_failure_ = std::move(outbox_.flush_error);
-    }
+  const bool has_run = !options_.has_threads && pool_->run_round();
+  pool_->outbox().take(outbox_);
+  const bool has_worked = has_run || !outbox_.empty();
+  for (ShardReport& report : outbox_.reports) {
+    dispatcher_.take(report, now());
+  }
+  for (std::vector<Delivery>& records : outbox_.spare) {
+    dispatcher_.recycle(std::move(records));
+  }
+  flushes_left_ -= outbox_.flushes;
+  if (!outbox_.flush_error.ok() && flush_failure_.ok()) {
+    ++commit_failures_;
+    flush_failure_ = std::move(outbox_.flush_error);
   }
   dispatcher_.run_suspects(now());
   send_messages();
@@ -308,10 +275,8 @@ void SessionEngineImpl::begin_commit(std::span<const std::uint32_t> only) {
     return;
   }
   // Answers to flushes of a commit that was given up still come.
-  flushes_left_ += static_cast<std::uint32_t>(pools_.size());
-  for (const auto& pool : pools_) {
-    pool->scheduler().request_flush();
-  }
+  ++flushes_left_;
+  pool_->scheduler().request_flush();
 }
 
 CommitResult SessionEngineImpl::commit_result(const Status& status) const {
@@ -594,11 +559,8 @@ std::optional<MonotonicTime> SessionEngineImpl::next_due() const {
   if (options_.has_threads) {
     return std::nullopt;  // the lanes are their threads'
   }
-  std::optional<MonotonicTime> due = earlier_due(dispatcher_.next_due(), starting_.next_due(now()));
-  for (const auto& pool : pools_) {
-    due = earlier_due(due, pool->next_due());
-  }
-  return due;
+  return earlier_due(earlier_due(dispatcher_.next_due(), starting_.next_due(now())),
+                     pool_->next_due());
 }
 
 }  // namespace weir::internal
@@ -608,7 +570,6 @@ namespace weir {
 Result<std::unique_ptr<SessionEngine>> SessionEngine::open(const SessionOptions& options,
                                                            Parts parts,
                                                            std::vector<std::string> topics) {
-  static_assert(internal::kSlots == 4'096);  // as check_session_options() says of workers
   WEIR_TRY(check_session_options(options));
   if (options.extractor_id >= internal::kExtractorsMax ||
       (parts.extractor && options.extractor_id == 0)) {
@@ -617,21 +578,14 @@ Result<std::unique_ptr<SessionEngine>> SessionEngine::open(const SessionOptions&
                              internal::kExtractorsMax - 1, options.extractor_id));
   }
   if (parts.clock == nullptr || parts.group == nullptr || parts.source == nullptr ||
-      !parts.make_worker || !parts.start_offset) {
-    return Error(Errc::kInvalidConfig,
-                 "a session engine needs clock, group, source, make_worker and start_offset");
+      !parts.make_worker || !parts.make_writer || !parts.start_offset) {
+    return Error(
+        Errc::kInvalidConfig,
+        "a session engine needs clock, group, source, make_worker, make_writer and start_offset");
   }
   if (options.hot == HotSession::kSpill && (parts.spill_source == nullptr || !parts.log_start)) {
     return Error(Errc::kInvalidConfig,
                  "session.hot=spill needs a spill_source to read records again, and log_start");
-  }
-  if (options.workers_max > options.workers && !parts.make_writer) {
-    return Error(Errc::kInvalidConfig,
-                 "session.workers.max needs a pool of workers: set Parts::make_writer");
-  }
-  if (options.rate_max + options.tenant_rate_max > 0 && options.workers > 1 && !parts.make_writer) {
-    return Error(Errc::kInvalidConfig,
-                 "a rate limit needs a pool of workers: set Parts::make_writer");
   }
   auto engine = std::make_unique<internal::SessionEngineImpl>(options, std::move(parts));
   WEIR_TRY(engine->start(std::move(topics)));

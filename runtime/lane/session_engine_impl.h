@@ -35,10 +35,10 @@ struct CloseDeadlines {
   std::atomic<MonotonicTime> all{MonotonicTime::max()};
 };
 
-// The driver around Dispatcher and LanePools.
+// The driver around Dispatcher and LanePool.
 //
-// A commit is in three steps, so that no poll waits for a disk: a snapshot; every pool flushes
-// what was promoted before it; the offsets are written when all have answered.
+// A commit is in three steps, so that no poll waits for a disk: a snapshot; the writer flushes
+// what was promoted before it; the offsets are written when it has answered.
 //
 // Threading: as SessionEngine; notify() is called by the workers' threads.
 class SessionEngineImpl final : public SessionEngine, GroupListener {
@@ -50,8 +50,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Status start(std::vector<std::string> topics);
   Status run_once(Duration timeout) override;
   Status close(Close mode, Duration deadline) override;
-  void finish(std::uint32_t worker, RunId run, Outcome outcome) override;
-  void answer_letter(std::uint32_t worker, RunId letter, bool ok) override;
+  void finish(RunId run, Outcome outcome) override;
+  void answer_letter(RunId letter, bool ok) override;
   void wake() override;
   SessionSignals signals() const override;
   std::vector<StuckRecord> stuck(std::size_t count_max) const override;
@@ -67,14 +67,11 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   void on_lost(std::span<const TopicPartition> partitions) override;
 
   MonotonicTime now() const { return parts_.clock->monotonic(); }
-  std::uint32_t pool_count() const { return parts_.make_writer ? 1 : options_.workers; }
-  std::unique_ptr<LanePool> make_pool(std::uint32_t number);
-  // Null if there is no such worker.
-  LanePool* pool_of(std::uint32_t worker);
+  std::unique_ptr<LanePool> make_pool();
   std::uint32_t number_of(const TopicPartition& partition);
   std::vector<std::uint32_t> owned() const;
   void renew_lease();
-  // Stops the pools, and leaves the group when their handlers have returned or `drain_max` is over.
+  // Stops the pool, and leaves the group when its handlers have returned or `drain_max` is over.
   void abandon();
   // Tells the source what is owned now; positions and pauses of what stays are kept.
   Status assign_source();
@@ -82,17 +79,17 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   bool exchange();
   void send_messages();
   void apply_pauses();
-  // Begins a commit of `only` (empty: of all) and asks for the flushes.
+  // Begins a commit of `only` (empty: of all) and asks for the flush.
   void begin_commit(std::span<const std::uint32_t> only);
-  // The same without the flushes.
+  // The same without the flush.
   void snapshot_commit(std::span<const std::uint32_t> only);
-  // Writes the offsets once every worker has flushed. Errors: those that no other commit mends.
+  // Writes the offsets once the writer has flushed. Errors: those that no other commit mends.
   Status continue_commit();
   struct WrittenCommit {
     Status status;
     bool is_worth_repeating = false;
   };
-  // Requires: a commit is in flight, every worker has flushed.
+  // Requires: a commit is in flight, the writer has flushed.
   WrittenCommit write_commit();
   // Commits `numbers` and repeats it while that may help, until `deadline`.
   Status commit_last(std::span<const std::uint32_t> numbers, MonotonicTime deadline);
@@ -170,7 +167,6 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   // session_signals.cc
   class ActiveRecords;
   void answer_question();
-  std::vector<LaneSurvey> survey_pools() const;
   void set_paused(std::uint32_t number, bool is_paused);
   PartitionWatch& partition_watch(std::uint32_t number);
   Offset log_end(std::uint32_t number);
@@ -196,7 +192,7 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Dispatcher dispatcher_;
   MemoryCharge held_charge_{MemoryUse::kSessions};
   std::unique_ptr<RunningRecords> running_records_;  // the workers write to it; may be none
-  std::vector<std::unique_ptr<LanePool>> pools_;
+  std::unique_ptr<LanePool> pool_;
   std::vector<TopicPartition> names_;       // by the dispatcher's number
   std::vector<std::uint64_t> running_ids_;  // the same: RunningRecords::partition_id()
   std::unordered_map<TopicPartition, std::uint32_t> numbers_;
@@ -218,7 +214,7 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Status poll_failure_;    // records were fetched that nobody handles: nothing more is polled
   Status callback_error_;  // of a callback of the group, for run_once() to return
   LaneOutbox::Contents outbox_;
-  std::vector<LaneSurvey> surveys_;                // as of the last report
+  LaneSurvey survey_;                              // as of the last report
   std::vector<PartitionWatch> partition_watches_;  // by number
   std::uint64_t reported_violations_ = 0;
   std::uint64_t commits_ = 0;

@@ -317,9 +317,7 @@ std::uint32_t SessionEngineImpl::await_interrupted(std::span<const std::uint32_t
     running = 0;
     if (callback_error_.ok() && flush_failure_.ok() && poll_failure_.ok() &&
         !dispatcher_.stop_cause().has_value() && now() < close_by_.serving.load()) {
-      for (const auto& pool : pools_) {
-        running += pool->scheduler().interrupted(numbers);
-      }
+      running = pool_->scheduler().interrupted(numbers);
     }
     return running == 0;
   });
@@ -334,12 +332,10 @@ void SessionEngineImpl::outlast_long_calls(
   }
   const MonotonicTime deadline = now() + drain_share_of(limit) / 2;
   const Duration interruption =
-      std::max(kInterruptionMin, pools_.front()->scheduler().usual_duration() * 3 / 2);
+      std::max(kInterruptionMin, pool_->scheduler().usual_duration() * 3 / 2);
   for (int round = 0; round < kInterruptionsMax; ++round) {
     const std::vector<std::uint32_t> numbers = leaving();
-    for (const auto& pool : pools_) {
-      pool->scheduler().interrupt(numbers);
-    }
+    pool_->scheduler().interrupt(numbers);
     const std::uint32_t running =
         await_interrupted(numbers, std::min(deadline, now() + interruption));
     if (running == 0 || now() >= deadline) {
@@ -349,9 +345,7 @@ void SessionEngineImpl::outlast_long_calls(
         "keeping partitions until their handlers return, for up to "
         "session.rebalance.drain.max.ms; other sessions continue group={} handlers={}",
         parts_.group->metadata().group_id, running);
-    for (const auto& pool : pools_) {
-      pool->scheduler().proceed();
-    }
+    pool_->scheduler().proceed();
     await_interrupted(numbers, deadline);
   }
 }
@@ -438,11 +432,7 @@ void SessionEngineImpl::abandon() {
   std::future<void> stopped;
   if (options_.has_threads && !assignment_.empty()) {
     try {
-      stopped = std::async(std::launch::async, [this] {
-        for (const auto& pool : pools_) {
-          pool->stop();
-        }
-      });
+      stopped = std::async(std::launch::async, [this] { pool_->stop(); });
       announce_close(session_hand_over_max(options_));
       stopped.wait_for(std::max<Duration>(close_by_.handlers.load() - now(), Duration::zero()));
     } catch (const std::system_error& error) {
@@ -476,9 +466,7 @@ Status SessionEngineImpl::close(Close mode, Duration deadline) {
       status = std::move(left);
     }
   }
-  for (const auto& pool : pools_) {
-    pool->stop();
-  }
+  pool_->stop();
   has_stopped_ = true;
   desk_.answer(make_report({}), {});
   return status;

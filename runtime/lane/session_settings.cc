@@ -17,7 +17,6 @@ namespace {
 struct SessionSettings {
   std::int64_t workers = 1;
   std::int64_t workers_max = 0;
-  std::string dispatch = "local";
   std::string null_session = "ordered";
   std::int64_t backoff_base_ms = 50;
   std::int64_t backoff_multiplier = 2;
@@ -98,11 +97,6 @@ const std::array kProperties{
         .one_of = {},
         .doc =
             "Time for which the first record of an idle session waits for the rest of its batch."},
-    Member{.name = "session.dispatch",
-           .member = &SessionSettings::dispatch,
-           .one_of = "local,spread",
-           .doc = "Binds sessions to workers by partition (local) or by hash (spread) in a custom "
-                  "SessionEngine without a pool. Session processors ignore it."},
     Member{.name = "session.null.session",
            .member = &SessionSettings::null_session,
            .one_of = "ordered,unordered",
@@ -348,8 +342,6 @@ void set_given(const std::map<std::string, std::string>& given, const SessionSet
   RetryPolicy& retry = options.retry;
   set(&S::workers, options.workers, count);
   set(&S::workers_max, options.workers_max, count);
-  set(&S::dispatch, options.dispatch,
-      choice("spread", SessionDispatch::kSpread, SessionDispatch::kLocal));
   set(&S::backoff_base_ms, retry.backoff_base, ms);
   set(&S::backoff_multiplier, retry.backoff_multiplier, real);
   set(&S::backoff_max_ms, retry.backoff_max, ms);

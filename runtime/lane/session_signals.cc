@@ -57,13 +57,11 @@ constexpr Duration kLogEndAge = std::chrono::seconds(5);
 // What the workers say of records, by partition and sequence.
 class SessionEngineImpl::ActiveRecords {
  public:
-  ActiveRecords(const std::vector<LaneSurvey>& surveys, const Dispatcher& dispatcher) {
-    for (const LaneSurvey& survey : surveys) {
-      for (const ActiveRecord& record : survey.active) {
-        if (dispatcher.is_assigned(record.partition) &&
-            dispatcher.epoch(record.partition) == record.epoch) {
-          records_[{record.partition, record.seq}] = record;
-        }
+  ActiveRecords(const LaneSurvey& survey, const Dispatcher& dispatcher) {
+    for (const ActiveRecord& record : survey.active) {
+      if (dispatcher.is_assigned(record.partition) &&
+          dispatcher.epoch(record.partition) == record.epoch) {
+        records_[{record.partition, record.seq}] = record;
       }
     }
   }
@@ -88,15 +86,6 @@ void SessionEngineImpl::answer_question() {
   if (const std::optional<ReportDesk::Question> question = desk_.take_question()) {
     desk_.answer(make_report(question->query), *question);
   }
-}
-
-std::vector<LaneSurvey> SessionEngineImpl::survey_pools() const {
-  std::vector<LaneSurvey> surveys;
-  surveys.reserve(pools_.size());
-  for (const auto& pool : pools_) {
-    surveys.push_back(pool->scheduler().survey());
-  }
-  return surveys;
 }
 
 void SessionEngineImpl::set_paused(std::uint32_t number, bool is_paused) {
@@ -197,11 +186,9 @@ PartitionSignals SessionEngineImpl::partition_signals(std::uint32_t number,
     signals.time_lag = std::chrono::milliseconds(
         std::max<std::int64_t>(0, parts_.clock->now() - first->timestamp));
   }
-  for (const LaneSurvey& survey : surveys_) {
-    for (const LaneSurvey::Stash& stash : survey.stashes) {
-      const bool is_here = stash.partition == number && stash.epoch == dispatcher_.epoch(number);
-      signals.stash += is_here ? stash.records : 0U;
-    }
+  for (const LaneSurvey::Stash& stash : survey_.stashes) {
+    const bool is_here = stash.partition == number && stash.epoch == dispatcher_.epoch(number);
+    signals.stash += is_here ? stash.records : 0U;
   }
   // Records are accepted in order, so the first queued one is the oldest; few are before it.
   tracker.for_each_unfinished([&](std::uint64_t seq, Offset /*offset*/, std::uint64_t /*hash*/) {
@@ -222,18 +209,16 @@ PartitionSignals SessionEngineImpl::partition_signals(std::uint32_t number,
 }
 
 SessionReport SessionEngineImpl::make_report(const SessionQuery& query) {
-  surveys_ = survey_pools();
-  const ActiveRecords active(surveys_, dispatcher_);
+  survey_ = pool_->scheduler().survey();
+  const ActiveRecords active(survey_, dispatcher_);
   const HeldRecords held = dispatcher_.held_records();
   SessionReport report{.at = parts_.clock->now(),
                        .is_closed = has_stopped_,
                        .signals = signals(),
                        .partitions = {},
                        .stuck = {}};
-  for (const LaneSurvey& survey : surveys_) {
-    report.workers += survey.workers;
-    report.workers_busy += survey.workers_busy;
-  }
+  report.workers = survey_.workers;
+  report.workers_busy = survey_.workers_busy;
   for (const std::uint32_t number : owned()) {
     report.partitions.push_back(partition_signals(number, active, held));
     list_stuck(number, query, active, held, report.stuck);
@@ -266,33 +251,27 @@ SessionSignals SessionEngineImpl::signals() const {
                          .spilled = counters.spilled,
                          .vanished = counters.vanished,
                          .dead_letters = {}};
-  for (const LaneSurvey& survey : surveys_) {
-    if (!has_stopped_) {  // what is left in the workers then is nobody's
-      signals.lanes += survey.lanes;
-      signals.lanes_ready += survey.ready;
-      signals.lanes_running += survey.running;
-      signals.lanes_retrying += survey.retrying;
-      signals.lanes_dead_letter += survey.dead_letter;
-      signals.records_behind_failures += survey.behind_failures;
-      signals.depths.add(survey.depths);
-      signals.is_outage = signals.is_outage || survey.is_outage;
-    }
-    signals.lanes_created += survey.created;
-    signals.lanes_evicted += survey.evicted;
-    signals.retries += survey.retries;
-    for (std::size_t code = 0; code < kErrorsMax; ++code) {
-      signals.retries_by_error[code] += survey.retries_by_error[code];
-    }
-    signals.dead_letter_failures += survey.letter_failures;
-    for (std::size_t reason = 0; reason < survey.letters.size(); ++reason) {
-      signals.dead_letters[reason] += survey.letters[reason];
-    }
+  if (!has_stopped_) {  // what is left in the workers then is nobody's
+    signals.lanes = survey_.lanes;
+    signals.lanes_ready = survey_.ready;
+    signals.lanes_running = survey_.running;
+    signals.lanes_retrying = survey_.retrying;
+    signals.lanes_dead_letter = survey_.dead_letter;
+    signals.records_behind_failures = survey_.behind_failures;
+    signals.depths = survey_.depths;
+    signals.is_outage = survey_.is_outage;
   }
+  signals.lanes_created = survey_.created;
+  signals.lanes_evicted = survey_.evicted;
+  signals.retries = survey_.retries;
+  signals.retries_by_error = survey_.retries_by_error;
+  signals.dead_letter_failures = survey_.letter_failures;
+  signals.dead_letters = survey_.letters;
   return signals;
 }
 
 std::vector<StuckRecord> SessionEngineImpl::stuck(std::size_t count_max) const {
-  const ActiveRecords active(survey_pools(), dispatcher_);
+  const ActiveRecords active(pool_->scheduler().survey(), dispatcher_);
   const HeldRecords held = dispatcher_.held_records();
   std::vector<StuckRecord> records;
   for (const std::uint32_t number : owned()) {

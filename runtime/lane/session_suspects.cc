@@ -15,10 +15,9 @@ void SessionEngineImpl::open_running_records() {
     return;
   }
   const std::uint32_t slots = std::min<std::uint32_t>(
-      session_workers_max(options_) / pool_count() * RunningRecords::kSlotsOfWorker,
-      RunningRecords::kSuspectsMax);
-  Result<std::unique_ptr<RunningRecords>> opened = RunningRecords::open(
-      *parts_.files, parts_.running_records, pool_count(), *parts_.clock, slots);
+      session_workers_max(options_) * RunningRecords::kSlotsOfWorker, RunningRecords::kSuspectsMax);
+  Result<std::unique_ptr<RunningRecords>> opened =
+      RunningRecords::open(*parts_.files, parts_.running_records, *parts_.clock, slots);
   if (opened.ok()) {
     running_records_ = std::move(opened).value();
   } else {

@@ -5,12 +5,12 @@
 
 namespace weir::internal {
 
-void SuspectTurns::take(std::uint32_t worker, const ShardReport& report) {
+void SuspectTurns::take(const ShardReport& report) {
   for (const WaitingSuspect& suspect : report.suspects) {
-    waiting_.emplace_back(worker, suspect);
+    waiting_.push_back(suspect);
   }
   ended_turn_ = std::max(ended_turn_, report.ended_turn);
-  quiet_ += report.quiet == hold_ ? 1U : 0U;
+  is_quiet_ = is_quiet_ || report.quiet == hold_;
   is_running_ = is_running_ && report.ended_turn != turn_;
 }
 
@@ -24,12 +24,11 @@ std::optional<MonotonicTime> SuspectTurns::next_due() const {
   return stage_ == Stage::kFree && is_running_ ? std::max(until_, turn_end_) : until_;
 }
 
-SuspectTurns::Order SuspectTurns::give_turn(MonotonicTime now) {
-  const std::uint32_t worker = waiting_.front().first;
+ShardCommand SuspectTurns::give_turn(MonotonicTime now) {
   waiting_.pop_front();
   is_running_ = true;
   turn_end_ = now + turn_max_;
-  return {{.kind = ShardCommand::Kind::kRunSuspect, .seq = ++turn_}, worker};
+  return {.kind = ShardCommand::Kind::kRunSuspect, .seq = ++turn_};
 }
 
 bool SuspectTurns::await(MonotonicTime now, const Commit& commit) {
@@ -41,7 +40,7 @@ bool SuspectTurns::await(MonotonicTime now, const Commit& commit) {
 }
 
 bool SuspectTurns::name_next(MonotonicTime now, const Commit& commit) {
-  named_ = waiting_.front().second;
+  named_ = waiting_.front();
   return std::exchange(named_turn_, turn_ + 1) == turn_ + 1 || await(now, commit);
 }
 
@@ -50,8 +49,7 @@ bool SuspectTurns::withdraw(MonotonicTime now, const Commit& commit) {
   return std::exchange(named_turn_, 0) == 0 || await(now, commit);
 }
 
-std::optional<SuspectTurns::Order> SuspectTurns::next_when_free(MonotonicTime now,
-                                                                const Commit& commit) {
+std::optional<ShardCommand> SuspectTurns::next_when_free(MonotonicTime now, const Commit& commit) {
   if (named_turn_ == ended_turn_ && !withdraw(now, commit)) {
     return std::nullopt;
   }
@@ -61,12 +59,11 @@ std::optional<SuspectTurns::Order> SuspectTurns::next_when_free(MonotonicTime no
   stage_ = Stage::kClearing;
   since_ = now;
   until_ = now + alone_max_;
-  quiet_ = 0;
-  return Order{{.kind = ShardCommand::Kind::kHold, .seq = ++hold_}, {}};
+  is_quiet_ = false;
+  return ShardCommand{.kind = ShardCommand::Kind::kHold, .seq = ++hold_};
 }
 
-std::optional<SuspectTurns::Order> SuspectTurns::next_when_alone(MonotonicTime now,
-                                                                 const Commit& commit) {
+std::optional<ShardCommand> SuspectTurns::next_when_alone(MonotonicTime now, const Commit& commit) {
   const bool is_late = now >= until_;
   if (!is_late && is_running_) {
     return std::nullopt;
@@ -79,10 +76,10 @@ std::optional<SuspectTurns::Order> SuspectTurns::next_when_alone(MonotonicTime n
   }
   stage_ = Stage::kFree;
   until_ = now + (now - since_);
-  return Order{{.kind = ShardCommand::Kind::kGoOn}, {}};
+  return ShardCommand{.kind = ShardCommand::Kind::kGoOn};
 }
 
-std::optional<SuspectTurns::Order> SuspectTurns::next(MonotonicTime now, const Commit& commit) {
+std::optional<ShardCommand> SuspectTurns::next(MonotonicTime now, const Commit& commit) {
   if (commit_by_.has_value() && !await(now, commit)) {
     return std::nullopt;
   }
@@ -91,7 +88,7 @@ std::optional<SuspectTurns::Order> SuspectTurns::next(MonotonicTime now, const C
     case Stage::kFree:
       return next_when_free(now, commit);
     case Stage::kClearing:
-      if ((quiet_ < workers_ && now < until_) || !name_next(now, commit)) {
+      if ((!is_quiet_ && now < until_) || !name_next(now, commit)) {
         return std::nullopt;
       }
       stage_ = Stage::kAlone;

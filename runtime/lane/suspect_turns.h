@@ -8,7 +8,6 @@
 #include <deque>
 #include <functional>
 #include <optional>
-#include <utility>
 
 namespace weir::internal {
 
@@ -26,20 +25,15 @@ namespace weir::internal {
 // Threading:    confined to the dispatcher.
 class SuspectTurns {
  public:
-  struct Order {
-    ShardCommand command;
-    std::optional<std::uint32_t> worker;  // none: all of them
-  };
-
   // Has commits name this record, or none. Returns whether they do.
   using Commit = std::function<bool(const std::optional<WaitingSuspect>&)>;
 
-  SuspectTurns(std::uint32_t workers, Duration alone_max, Duration turn_max)
-      : workers_(workers), alone_max_(alone_max), turn_max_(turn_max) {}
+  SuspectTurns(Duration alone_max, Duration turn_max)
+      : alone_max_(alone_max), turn_max_(turn_max) {}
 
-  void take(std::uint32_t worker, const ShardReport& report);
+  void take(const ShardReport& report);
   // What the workers are to do now, if that changes.
-  std::optional<Order> next(MonotonicTime now, const Commit& commit);
+  std::optional<ShardCommand> next(MonotonicTime now, const Commit& commit);
   bool are_held() const { return stage_ != Stage::kFree; }
   // A crash now would be taken for that of a suspect.
   bool has_named() const { return named_.has_value(); }
@@ -53,18 +47,17 @@ class SuspectTurns {
     kAlone,     // a suspect runs
   };
 
-  std::optional<Order> next_when_free(MonotonicTime now, const Commit& commit);
-  std::optional<Order> next_when_alone(MonotonicTime now, const Commit& commit);
-  Order give_turn(MonotonicTime now);
+  std::optional<ShardCommand> next_when_free(MonotonicTime now, const Commit& commit);
+  std::optional<ShardCommand> next_when_alone(MonotonicTime now, const Commit& commit);
+  ShardCommand give_turn(MonotonicTime now);
   // Whether commits name the suspect of the next turn, or none.
   bool name_next(MonotonicTime now, const Commit& commit);
   bool withdraw(MonotonicTime now, const Commit& commit);
   bool await(MonotonicTime now, const Commit& commit);
 
-  const std::uint32_t workers_;
   const Duration alone_max_;
   const Duration turn_max_;
-  std::deque<std::pair<std::uint32_t, WaitingSuspect>> waiting_;  // with their workers
+  std::deque<WaitingSuspect> waiting_;
   std::optional<WaitingSuspect> named_;
   std::uint32_t named_turn_ = 0;  // of named_; 0: none
   std::uint32_t ended_turn_ = 0;
@@ -73,10 +66,10 @@ class SuspectTurns {
   bool is_running_ = false;  // a suspect has its turn
   std::uint32_t turn_ = 0;   // number of the present or last one
   MonotonicTime turn_end_{};
-  std::uint32_t hold_ = 0;   // number of the present or last one
-  std::uint32_t quiet_ = 0;  // workers that have answered it
-  MonotonicTime since_{};    // of the hold
-  MonotonicTime until_{};    // the stage ends then, whatever has happened
+  std::uint32_t hold_ = 0;  // number of the present or last one
+  bool is_quiet_ = false;   // the pool has answered it
+  MonotonicTime since_{};   // of the hold
+  MonotonicTime until_{};   // the stage ends then, whatever has happened
 };
 
 }  // namespace weir::internal

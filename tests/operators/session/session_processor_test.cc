@@ -221,7 +221,6 @@ TEST(SessionProcessor, RefusesWhatCannotWork) {
 TEST(SessionProcessor, WithoutStateGetAndPutSayWhy) {
   SessionWorld world;
   world.options.has_state = false;
-  world.options.lanes.dispatch = SessionDispatch::kSpread;
   world.options.lanes.workers = 2;
   Errc got{};
   Errc emitted{};

@@ -269,12 +269,12 @@ void expect_shrunk_map_is_true(std::uint64_t waiting) {
   test.fetch();
   while (const std::optional<Attempt> attempt = test.start()) {
     if (attempt->session.view() == "done") {
-      test.engine.finish(0, *attempt, Outcome::ok());
+      test.engine.finish(*attempt, Outcome::ok());
     }
   }
   test.engine.settle();
   // "done" waits behind the stash of nobody: everything of it is finished.
-  EXPECT_EQ(test.engine.shards[0]->size().records, kStuck * waiting);
+  EXPECT_EQ(test.engine.shard.size().records, kStuck * waiting);
   test.commit();
   EXPECT_LE(test.committed.metadata.size(), kCommitMetadataBytesMax);
 
@@ -505,23 +505,6 @@ TEST(Dispatcher, EmptyBlocksMoveTheCommit) {
   EXPECT_EQ(test.commit_value(), Offset(0));
   test.run_all();
   EXPECT_EQ(test.commit_value(), Offset(3));
-}
-
-// --- tier one -----------------------------------------------------------------------------------
-
-TEST(Dispatcher, SpreadUsesAllWorkersForOnePartition) {
-  DispatchOptions dispatch;
-  dispatch.workers = 4;
-  dispatch.mode = DispatchMode::kSpread;
-  LanesTest test({}, dispatch);
-  test.assign();
-  for (int i = 0; i < 1'000; ++i) {
-    test.log.add("session-" + std::to_string(i), 1);
-  }
-  test.fetch();
-  for (const auto& shard : test.engine.shards) {
-    EXPECT_NEAR(static_cast<double>(shard->size().records), 250, 60);
-  }
 }
 
 }  // namespace

@@ -26,8 +26,8 @@ class GapTimeout : public ::testing::Test {
   void pass_seconds(int count) {
     for (int i = 0; i < count; ++i) {
       tick();
-      while (!test.engine.letters[0].empty()) {
-        written.push_back(test.engine.letters[0].front().record->offset.value());
+      while (!test.engine.letters.empty()) {
+        written.push_back(test.engine.letters.front().record->offset.value());
         test.engine.answer_letters(true);
         test.engine.settle();
       }
@@ -72,7 +72,7 @@ TEST_F(GapTimeout, ARecordWhoseDeadLetterIsUnderWayDoesNotRun) {
   pass_seconds(21);
   test.feed({"a"});
   tick();
-  ASSERT_EQ(test.engine.letters[0].size(), 1U);
+  ASSERT_EQ(test.engine.letters.size(), 1U);
   test.finish(stuck, Outcome::ok());
   EXPECT_FALSE(test.start().has_value());
   test.engine.answer_letters(true);
@@ -82,7 +82,7 @@ TEST_F(GapTimeout, ARecordWhoseDeadLetterIsUnderWayDoesNotRun) {
 
 TEST_F(GapTimeout, AHandOverNamesTheBlockedSession) {
   pass_seconds(11);
-  LaneShard& shard = *test.engine.shards[0];
+  LaneShard& shard = test.engine.shard;
   shard.drain(0, LaneShard::Drain::kRunning);
   EXPECT_THAT(
       shard.report().warnings,

@@ -27,8 +27,8 @@ TEST(DeadLetters, WritesAPermanentErrorAtOnce) {
   test.feed({"a", "a"});
   test.finish(*test.start(), Outcome::dead(Error(Errc::kInvalidRecord, "no such city")));
 
-  ASSERT_EQ(test.engine.letters[0].size(), 1U);
-  const DeadLetter letter = test.engine.letters[0][0];
+  ASSERT_EQ(test.engine.letters.size(), 1U);
+  const DeadLetter letter = test.engine.letters[0];
   EXPECT_EQ(letter.reason, DeadLetterReason::kPermanent);
   EXPECT_EQ(letter.attempts, 1U);
   EXPECT_EQ(letter.record->offset, Offset(0));
@@ -67,9 +67,9 @@ TEST(DeadLetters, ExhaustedAttemptsGoThere) {
   test.engine.advance(milliseconds(100));
   test.fail(*test.start());
 
-  ASSERT_EQ(test.engine.letters[0].size(), 1U);
-  EXPECT_EQ(test.engine.letters[0][0].reason, DeadLetterReason::kExhausted);
-  EXPECT_EQ(test.engine.letters[0][0].last_failure - test.engine.letters[0][0].first_failure,
+  ASSERT_EQ(test.engine.letters.size(), 1U);
+  EXPECT_EQ(test.engine.letters[0].reason, DeadLetterReason::kExhausted);
+  EXPECT_EQ(test.engine.letters[0].last_failure - test.engine.letters[0].first_failure,
             milliseconds(100));
 }
 
@@ -82,8 +82,8 @@ TEST(DeadLetters, QuarantineHoldsTheSessionsLaterRecordsInOrder) {
   EXPECT_EQ(test.run_all(), (Names{"b/1"}));
   std::vector<std::uint64_t> order;
   for (int i = 0; i < 3; ++i) {
-    ASSERT_EQ(test.engine.letters[0].size(), 1U);
-    order.push_back(number_of(*test.engine.letters[0][0].record));
+    ASSERT_EQ(test.engine.letters.size(), 1U);
+    order.push_back(number_of(*test.engine.letters[0].record));
     test.engine.answer_letters(true);
     EXPECT_TRUE(test.run_all().empty());
     test.engine.settle();
@@ -98,9 +98,9 @@ TEST(DeadLetters, AnAnswerToLetterZeroIsIgnored) {
   test.assign();
   test.feed({"a"});
   test.finish(*test.start(), Outcome::dead(Error(Errc::kInvalidRecord, "bad")));
-  const std::uint32_t lane = test.engine.letters[0][0].id.lane;
+  const std::uint32_t lane = test.engine.letters[0].id.lane;
   test.engine.answer_letters(false);
-  test.engine.shards[0]->letter_done({lane, 0}, true, test.engine.now);
+  test.engine.shard.letter_done({lane, 0}, true, test.engine.now);
   test.engine.settle();
   EXPECT_EQ(test.commit_value(), Offset(0));
 }
@@ -120,7 +120,7 @@ TEST(DeadLetters, QuarantineBeginsWhenTheLetterIsWritten) {
   test.assign();
   test.feed({"a", "a"});
   const Attempt attempt = *test.start();
-  LaneShard& shard = *test.engine.shards[0];
+  LaneShard& shard = test.engine.shard;
   shard.skip(0, test.engine.dispatcher.epoch(0), 0, test.engine.now);
   EXPECT_EQ(shard.size().quarantined, 0U);
   test.finish(attempt, Outcome::ok());
@@ -146,10 +146,10 @@ TEST(DeadLetters, QuarantineIsBounded) {
   test.feed({"a", "b"});
 
   EXPECT_EQ(test.run_all(), (Names{"b/2"}));
-  ASSERT_EQ(test.engine.shards[0]->size().quarantined, 1U);
+  ASSERT_EQ(test.engine.shard.size().quarantined, 1U);
   EXPECT_EQ(test.counters().quarantine_overflow, 1U);
-  test.engine.take_report(0);
-  EXPECT_EQ(test.engine.letters[0][0].reason, DeadLetterReason::kQuarantined);
+  test.engine.take_report();
+  EXPECT_EQ(test.engine.letters[0].reason, DeadLetterReason::kQuarantined);
 }
 
 // 2.6 step 3: letters are waited for while draining.
@@ -197,7 +197,7 @@ TEST(GapSkip, IsOffByDefault) {
   LanesTest test;
   stuck_handler(test);
   check_gaps_after(test, std::chrono::hours(1'000));
-  EXPECT_TRUE(test.engine.letters[0].empty());
+  EXPECT_TRUE(test.engine.letters.empty());
 }
 
 // Dead letter, then an operational error, then the commit goes on; the session still waits.
@@ -205,10 +205,10 @@ TEST(GapSkip, CommitsPastAStuckHandlerAfterItsLetterIsWritten) {
   LanesTest test({}, skipping());
   const Attempt stuck = stuck_handler(test);
   check_gaps_after(test, seconds(11));
-  EXPECT_TRUE(test.engine.letters[0].empty());  // the guard: neither a full window nor very old
+  EXPECT_TRUE(test.engine.letters.empty());  // the guard: neither a full window nor very old
   check_gaps_after(test, seconds(100));
-  ASSERT_EQ(test.engine.letters[0].size(), 1U);
-  EXPECT_EQ(test.engine.letters[0][0].reason, DeadLetterReason::kGapTimeout);
+  ASSERT_EQ(test.engine.letters.size(), 1U);
+  EXPECT_EQ(test.engine.letters[0].reason, DeadLetterReason::kGapTimeout);
   EXPECT_EQ(test.commit_value(), Offset(0));
   test.engine.answer_letters(true);
   test.engine.settle();
@@ -265,9 +265,9 @@ TEST(GapSkip, CountsFromWhenARecordIsTheFirstThatIsLeft) {
   ASSERT_EQ(name_of(*test.start()), "a/4");
   check_gaps_after(test, milliseconds(1));
   check_gaps_after(test, seconds(100));
-  EXPECT_TRUE(test.engine.letters[0].empty());
+  EXPECT_TRUE(test.engine.letters.empty());
   check_gaps_after(test, milliseconds(1));
-  EXPECT_EQ(test.engine.letters[0].size(), 1U);
+  EXPECT_EQ(test.engine.letters.size(), 1U);
 }
 
 // No letter for a lost partition; and none that names what is gone.
@@ -279,7 +279,7 @@ TEST(GapSkip, LetterThatIsNotSentGoesWithItsPartition) {
       test.fail(attempt);
     }
     const std::uint32_t epoch = test.engine.dispatcher.epoch(0);
-    LaneShard& shard = *test.engine.shards[0];
+    LaneShard& shard = test.engine.shard;
     shard.skip(0, epoch, 0, test.engine.now);
     EXPECT_EQ(shard.letters().size(), 1U);
     shard.detach(0, epoch + 1);
@@ -290,7 +290,7 @@ TEST(GapSkip, LetterThatIsNotSentGoesWithItsPartition) {
 TEST(GapSkip, LetterThatIsNotSentGoesWhenItsHandlerSucceeds) {
   LanesTest test({}, skipping());
   const Attempt attempt = stuck_handler(test);
-  LaneShard& shard = *test.engine.shards[0];
+  LaneShard& shard = test.engine.shard;
   shard.skip(0, test.engine.dispatcher.epoch(0), 0, test.engine.now);
   shard.finish(attempt.run, Outcome::ok(), test.engine.now);
   EXPECT_TRUE(shard.letters().empty());

@@ -22,7 +22,7 @@ bool is_first_record(const Attempt& attempt) {
 }
 
 SessionOptions pool_of(std::uint32_t workers) {
-  SessionOptions options = testing::with_threads(SessionDispatch::kLocal);
+  SessionOptions options = testing::with_threads();
   options.workers = workers;
   return options;
 }
@@ -32,7 +32,7 @@ class PoolWorker final : public testing::TestWorker, LaneRuns {
  public:
   PoolWorker(testing::TestHandlers& handlers, std::atomic<int>& stops,
              std::function<bool()> is_full)
-      : TestWorker(handlers, 0), stops_(stops), is_full_(std::move(is_full)) {}
+      : TestWorker(handlers), stops_(stops), is_full_(std::move(is_full)) {}
   void run(LaneRuns& runs) override {
     runs_ = &runs;
     TestWorker::run(*this);
@@ -154,7 +154,7 @@ class QueueWriter final : public testing::TestWorker {
   };
 
   QueueWriter(testing::TestHandlers& handlers, Queue& queue)
-      : TestWorker(handlers, 0), queue_(queue) {}
+      : TestWorker(handlers), queue_(queue) {}
   void set_waker(std::function<void()> waker) override { queue_.wake = std::move(waker); }
   void run(LaneRuns& /*runs*/) override { queue_.written = queue_.queued.load(); }
 

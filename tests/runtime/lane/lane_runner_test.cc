@@ -34,10 +34,11 @@ std::vector<std::unique_ptr<LaneWorker>> only(LaneWorker* worker) {
   return workers;
 }
 
-// One worker without a thread, one open partition.
+// One worker and the writer without threads, one open partition.
 struct RunnerWorld {
   explicit RunnerWorld(const LaneOptions& options = {})
-      : runner({.lanes = options}, clock, only(worker), nullptr, [](LaneOutbox::Urgency) {}) {
+      : runner({.lanes = options}, clock, only(worker), std::unique_ptr<LaneWorker>(writer),
+               [](LaneOutbox::Urgency) {}) {
     command(ShardCommand::Kind::kOpen);
     runner.run_round();
   }
@@ -64,6 +65,7 @@ struct RunnerWorld {
 
   testing::ManualClock clock;
   Played* worker = new Played;  // the runner's
+  Played* writer = new Played;  // likewise
   LanePool runner;
   RecordView record;
   std::deque<std::string> keys;
@@ -79,7 +81,7 @@ TEST(LaneRunner, LettersLiveUntilTheyAreWritten) {
     }
   };
   int written = 0;
-  world.worker->on_write = [&](std::span<const DeadLetter> letters, LaneRuns& runs) {
+  world.writer->on_write = [&](std::span<const DeadLetter> letters, LaneRuns& runs) {
     for (const DeadLetter& letter : letters) {
       runs.answer_letter(letter.id, true);
       world.command(ShardCommand::Kind::kDetach);
@@ -99,7 +101,7 @@ TEST(LaneRunner, AnOutcomeOrAnAnswerIsWork) {
   Attempt open;
   std::vector<RunId> letters;
   world.worker->on_run = [&](LaneRuns& runs) { ASSERT_TRUE(runs.next(open)); };
-  world.worker->on_write = [&](std::span<const DeadLetter> written, LaneRuns&) {
+  world.writer->on_write = [&](std::span<const DeadLetter> written, LaneRuns&) {
     letters.push_back(written[0].id);
   };
   world.records("a", 2);
@@ -109,9 +111,10 @@ TEST(LaneRunner, AnOutcomeOrAnAnswerIsWork) {
   };
   EXPECT_TRUE(world.runner.run_round());
   ASSERT_EQ(letters.size(), 1U);
-  world.worker->on_run = [&](LaneRuns& runs) { runs.answer_letter(letters[0], true); };
-  EXPECT_TRUE(world.runner.run_round());
   world.worker->on_run = [](LaneRuns&) {};
+  world.writer->on_run = [&](LaneRuns& runs) { runs.answer_letter(letters[0], true); };
+  EXPECT_TRUE(world.runner.run_round());
+  world.writer->on_run = [](LaneRuns&) {};
   EXPECT_FALSE(world.runner.run_round());
 }
 
@@ -180,7 +183,7 @@ TEST(LaneRunner, AWorkerThatTakesNothingGetsItAll) {
   EXPECT_EQ(received, 8U);
 }
 
-TEST(LaneRunner, ARequestForAFlushEndsTheRound) {
+TEST(LaneRunner, TheWriterAnswersARequestForAFlush) {
   RunnerWorld world;
   int handled = 0;
   world.worker->on_run = [&](LaneRuns& runs) {
@@ -192,8 +195,6 @@ TEST(LaneRunner, ARequestForAFlushEndsTheRound) {
     }
   };
   world.records("a", 1'000);
-  world.runner.run_round();
-  EXPECT_EQ(handled, 3);
   world.runner.run_round();
   EXPECT_EQ(handled, 1'000);
   LaneOutbox::Contents outbox;

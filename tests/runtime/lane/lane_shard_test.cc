@@ -120,7 +120,7 @@ TEST(Lanes, AsksAHandlerToStopAtItsTimeout) {
   test.feed({"a", "a", "b"});
   const Attempt slow = *test.start();
   test.finish(*test.start(), Outcome::ok());
-  LaneShard& shard = *test.engine.shards[0];
+  LaneShard& shard = test.engine.shard;
   test.engine.advance(milliseconds(999));
   EXPECT_TRUE(shard.cancels().empty());
   test.engine.advance(milliseconds(1));
@@ -309,15 +309,15 @@ TEST(Lanes, EvictsOnlyLanesThatHaveNothing) {
   test.fail(*test.start());
   const Attempt running = *test.start();
   test.run_all();
-  EXPECT_EQ(test.engine.shards[0]->size().lanes, 3U);
+  EXPECT_EQ(test.engine.shard.size().lanes, 3U);
   test.engine.advance(milliseconds(10));
-  EXPECT_EQ(test.engine.shards[0]->size().lanes, 2U);
+  EXPECT_EQ(test.engine.shard.size().lanes, 2U);
 
   test.finish(running, Outcome::ok());
   test.engine.advance(seconds(100));
   EXPECT_EQ(test.run_all(), (Names{"waiting/1"}));
   test.engine.advance(seconds(1));
-  EXPECT_EQ(test.engine.shards[0]->size().lanes, 0U);
+  EXPECT_EQ(test.engine.shard.size().lanes, 0U);
 }
 
 // KP #228: at the bound of lanes the partitions pause, and resume without a further record.
@@ -354,7 +354,7 @@ TEST(Lanes, SessionWaitsBehindTheTombstoneOfAFormerEpoch) {
   test.fetch();
 
   EXPECT_EQ(test.run_all(), (Names{"b/1"}));
-  EXPECT_EQ(test.engine.shards[0]->size().records, 2U);  // of both epochs
+  EXPECT_EQ(test.engine.shard.size().records, 2U);  // of both epochs
   test.finish(old, Outcome::ok());
   EXPECT_EQ(test.commit_value(), Offset(0));
   const Attempt again = *test.start();
@@ -418,7 +418,7 @@ TEST(Lanes, MemoryOfAHundredThousandSessions) {
     test.log.add("session-" + std::to_string(1'000'000 + i), 1);
   }
   test.fetch(10'000);
-  const LaneShard& shard = *test.engine.shards[0];
+  const LaneShard& shard = test.engine.shard;
   EXPECT_LE(shard.size().memory, kSessionCount * (160 + 32));
 
   test.run_all();

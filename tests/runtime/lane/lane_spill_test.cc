@@ -71,7 +71,7 @@ TEST(HotSession, ColdSessionsGoOnBesideIt) {
   EXPECT_EQ(test.run_all().size(), 50U);  // every cold one
   EXPECT_THAT(test.engine.dispatcher.pauses(), IsEmpty());
   EXPECT_EQ(test.engine.dispatcher.spilled(), 96U);
-  EXPECT_EQ(test.engine.shards[0]->size().records, 5U);
+  EXPECT_EQ(test.engine.shard.size().records, 5U);
 
   test.finish(slow, Outcome::ok());
   EXPECT_EQ(run_everything(test), numbers("hot", 2, 101));
@@ -107,11 +107,11 @@ TEST(HotSession, ReadsNothingAgainBeforeEverythingHasComeBack) {
     engine.dispatcher.offer(0, std::move(block), {}, engine.now);
     engine.take_messages();
   }
-  ASSERT_EQ(engine.to_shard[0].size(), 3U);
-  engine.move_message(0);
-  engine.finish(0, *test.start(), Outcome::ok());
-  engine.take_report(0);
-  engine.move_report(0);
+  ASSERT_EQ(engine.to_shard.size(), 3U);
+  engine.move_message();
+  engine.finish(*test.start(), Outcome::ok());
+  engine.take_report();
+  engine.move_report();
   EXPECT_EQ(engine.dispatcher.spilled(), 2U);
   EXPECT_FALSE(engine.dispatcher.next_refill().has_value());
 
@@ -213,36 +213,32 @@ TEST(HotSession, IsASessionAsAnyOtherAfterwards) {
   test.feed(std::vector<std::string>(5, "hot"));
   EXPECT_EQ(test.run_all(), numbers("hot", 1, 2));
   test.engine.advance(seconds(60));
-  EXPECT_EQ(test.engine.shards[0]->size().lanes, 1U);
+  EXPECT_EQ(test.engine.shard.size().lanes, 1U);
   EXPECT_EQ(run_everything(test), numbers("hot", 3, 5));
 
   test.feed({"hot"});
   EXPECT_EQ(test.run_all(), numbers("hot", 6, 6));
   EXPECT_EQ(test.engine.dispatcher.counters().spilled, 3U);
   test.engine.advance(seconds(60));
-  EXPECT_EQ(test.engine.shards[0]->size().lanes, 0U);
+  EXPECT_EQ(test.engine.shard.size().lanes, 0U);
 }
 
 TEST(HotSession, IsTheNextOwnersAfterAHandOver) {
-  for (const DispatchMode mode : {DispatchMode::kLocal, DispatchMode::kSpread}) {
-    DispatchOptions dispatch = dispatch_that_spills();
-    dispatch.mode = mode;
-    LanesTest test(lanes_that_spill(2), dispatch);
-    test.assign();
-    test.feed(std::vector<std::string>(9, "hot"));
-    EXPECT_EQ(test.run_all(), numbers("hot", 1, 2));
-    const Refill stale = *test.engine.dispatcher.next_refill();
-    test.engine.dispatcher.drain(0, Dispatcher::Drain::kRunning);
-    test.engine.settle();
-    EXPECT_TRUE(test.engine.dispatcher.is_drained(0));
-    test.commit();
-    test.engine.dispatcher.release(0);
+  LanesTest test(lanes_that_spill(2), dispatch_that_spills());
+  test.assign();
+  test.feed(std::vector<std::string>(9, "hot"));
+  EXPECT_EQ(test.run_all(), numbers("hot", 1, 2));
+  const Refill stale = *test.engine.dispatcher.next_refill();
+  test.engine.dispatcher.drain(0, Dispatcher::Drain::kRunning);
+  test.engine.settle();
+  EXPECT_TRUE(test.engine.dispatcher.is_drained(0));
+  test.commit();
+  test.engine.dispatcher.release(0);
 
-    test.assign();
-    test.engine.dispatcher.refill(stale, make_block(test.log, stale.offsets), {}, test.engine.now);
-    test.fetch();
-    EXPECT_EQ(run_everything(test), numbers("hot", 3, 9));
-  }
+  test.assign();
+  test.engine.dispatcher.refill(stale, make_block(test.log, stale.offsets), {}, test.engine.now);
+  test.fetch();
+  EXPECT_EQ(run_everything(test), numbers("hot", 3, 9));
 }
 
 // Its handler still runs when the partition comes back.

@@ -172,10 +172,10 @@ TEST(Lanes, SuspectsOfOneCrashRunSideBySide) {
   EXPECT_EQ(running, 100);
 }
 
-// Two partitions, a worker each, with a record for each of these sessions; that of "suspect" ran
+// Two partitions with a record for each of these sessions; that of "suspect" ran
 // when two processes ended.
-struct TwoWorkers {
-  explicit TwoWorkers(const Names& sessions) {
+struct TwoPartitions {
+  explicit TwoPartitions(const Names& sessions) {
     for (std::uint32_t partition = 0; partition < 2; ++partition) {
       TestLog log;
       std::map<Offset, std::uint8_t> crashes;
@@ -193,21 +193,21 @@ struct TwoWorkers {
     engine.dispatcher.finish_commit(CommitResult::kOk);
     engine.settle();
   }
-  // Worker and session of what starts now.
+  // Partition and session of what starts now, in the order of the partitions.
   Names start() {
     Names names;
-    for (std::uint32_t worker = 0; worker < 2; ++worker) {
-      for (Attempt attempt; engine.start(worker, attempt);) {
-        names.push_back(std::to_string(worker) + " " + std::string(attempt.session.view()));
-        running[names.back()] = attempt;
-      }
+    for (Attempt attempt; engine.start(attempt);) {
+      names.push_back(std::to_string(attempt.partition) + " " +
+                      std::string(attempt.session.view()));
+      running[names.back()] = attempt;
     }
+    std::ranges::stable_sort(names, {}, [](const std::string& name) { return name.front(); });
     engine.settle();
     return names;
   }
   void finish(const Names& names) {
     for (const std::string& name : names) {
-      engine.finish(name.front() == '0' ? 0 : 1, running.at(name), Outcome::ok());
+      engine.finish(running.at(name), Outcome::ok());
       running.erase(name);
     }
     engine.settle();
@@ -217,13 +217,13 @@ struct TwoWorkers {
     engine.settle();
   }
 
-  Engine engine{DispatchOptions{.workers = 2}, {}, 1};
+  Engine engine{DispatchOptions{}, {}, 1};
   std::map<std::string, Attempt> running;
 };
 
 // Whatever runs beside a record that ends the process would be given up with it.
 TEST(Lanes, ARecordThatMayBeGivenUpRunsAloneInTheProcess) {
-  TwoWorkers test({"suspect", "a", "a"});
+  TwoPartitions test({"suspect", "a", "a"});
   EXPECT_EQ(test.start(), (Names{"0 a", "1 a"}));
   test.finish({"0 a"});
   EXPECT_EQ(test.start(), Names{});
@@ -239,7 +239,7 @@ TEST(Lanes, ARecordThatMayBeGivenUpRunsAloneInTheProcess) {
 }
 
 TEST(Lanes, ASuspectWhosePartitionWentHoldsNobodyUp) {
-  TwoWorkers test({"suspect", "a", "a"});
+  TwoPartitions test({"suspect", "a", "a"});
   EXPECT_EQ(test.start(), (Names{"0 a", "1 a"}));
   test.engine.dispatcher.release(0);
   test.finish({"0 a", "1 a"});
@@ -252,7 +252,7 @@ TEST(Lanes, ASuspectWhosePartitionWentHoldsNobodyUp) {
 
 // A handler that hangs stops neither a suspect nor the others. Two suspects do not meet.
 TEST(Lanes, NobodyIsHeldUpForLong) {
-  TwoWorkers test({"suspect", "hangs", "a", "a"});
+  TwoPartitions test({"suspect", "hangs", "a", "a"});
   EXPECT_EQ(test.start(), (Names{"0 hangs", "0 a", "1 hangs", "1 a"}));
   test.finish({"0 a", "1 a"});
   test.advance(milliseconds(999));
@@ -274,7 +274,7 @@ TEST(Lanes, NobodyIsHeldUpForLong) {
 
 // Its session waits for it, those of other suspects do not.
 TEST(Lanes, ASuspectThatHangsLosesItsTurnAfterAMinute) {
-  TwoWorkers test({"suspect", "suspect"});
+  TwoPartitions test({"suspect", "suspect"});
   EXPECT_EQ(test.start(), Names{});
   EXPECT_EQ(test.start(), Names{"0 suspect"});
   EXPECT_EQ(test.engine.dispatcher.next_due(), test.engine.now + seconds(1));
@@ -323,8 +323,8 @@ TEST(Lanes, ARecordThatEndedThreeProcessesIsADeadLetter) {
   next.fetch();
 
   EXPECT_EQ(next.run_all(), (Names{"b/1"}));
-  ASSERT_EQ(next.engine.letters[0].size(), 1U);
-  const DeadLetter letter = next.engine.letters[0][0];
+  ASSERT_EQ(next.engine.letters.size(), 1U);
+  const DeadLetter letter = next.engine.letters[0];
   EXPECT_EQ(letter.reason, DeadLetterReason::kCrashLoop);
   EXPECT_EQ(dead_letter_reason_name(letter.reason), "crash_loop");
   EXPECT_EQ(letter.attempts, 3U);
@@ -364,7 +364,7 @@ TEST(Lanes, FollowsThePolicyOfExhaustedRecords) {
   EXPECT_TRUE(held->run_all().empty());
   held->engine.answer_letters(true);
   EXPECT_TRUE(held->run_all().empty());
-  EXPECT_EQ(held->engine.shards[0]->size().quarantined, 1U);
+  EXPECT_EQ(held->engine.shard.size().quarantined, 1U);
 }
 
 TEST(Lanes, NeverGivesUpWhenCrashesMaxIsZero) {

@@ -22,9 +22,6 @@ void LanesModel::start_engine(bool is_first) {
   if (is_first) {
     constexpr OnExhausted kPolicies[] = {OnExhausted::kDeadLetter, OnExhausted::kBlock,
                                          OnExhausted::kDrop, OnExhausted::kQuarantine};
-    // A shared pool is one worker to the dispatcher, and runs several attempts at once.
-    dispatch_.workers = static_cast<std::uint32_t>(rng_.chance(2, 3) ? 1 : 2 + rng_.below(2));
-    dispatch_.mode = rng_.chance(1, 2) ? DispatchMode::kLocal : DispatchMode::kSpread;
     dispatch_.window_max = rng_.chance(1, 2) ? 20 + rng_.below(100) : 1U << 20U;
     dispatch_.bytes_max = rng_.chance(1, 3) ? 20'000 : 256U << 20U;
     dispatch_.batches_max = static_cast<std::uint32_t>(1 + rng_.below(4));
@@ -98,7 +95,7 @@ void LanesModel::count_calls(const Run& run, std::uint16_t calls) {
   }
   for (const auto& [name, limit] : {std::pair(tenant_name(run.session), lanes_.tenant_rate_max),
                                     std::pair(std::string("all"), lanes_.rate_max)}) {
-    std::multiset<MonotonicTime>& starts = calls_[{run.worker, name}];
+    std::multiset<MonotonicTime>& starts = calls_[name];
     starts.insert(run.started);
     const auto recent = std::distance(starts.upper_bound(run.started - milliseconds(100)),
                                       starts.upper_bound(run.started));
@@ -116,11 +113,11 @@ void LanesModel::check_newer(const Run& run) {
     }
     return true;
   };
-  counts_["newer"] += engine_->shards[run.worker]->has_queued(run.attempt.run, check_record);
+  counts_["newer"] += engine_->shard.has_queued(run.attempt.run, check_record);
 }
 
-void LanesModel::interrupt(std::uint32_t worker, std::uint32_t number) {
-  LaneShard& shard = *engine_->shards[worker];
+void LanesModel::interrupt(std::uint32_t number) {
+  LaneShard& shard = engine_->shard;
   if (rng_.chance(1, 100)) {
     shard.interrupt(number);
     counts_["interrupted"] += shard.interrupted(number);
@@ -226,11 +223,11 @@ void LanesModel::check_start(const Attempt& attempt) {
   counts_["suspects"] += is_suspect(attempt) ? 1U : 0U;
 }
 
-void LanesModel::start(std::uint32_t worker) {
+void LanesModel::start() {
   Attempt attempt;
-  const ShardReport& report = engine_->shards[worker]->report();
+  const ShardReport& report = engine_->shard.report();
   const std::size_t before = report.completions.size();
-  const bool has_started = engine_->start(worker, attempt);
+  const bool has_started = engine_->start(attempt);
   take_dropped(report, before);
   if (!has_started) {
     return;
@@ -254,7 +251,7 @@ void LanesModel::start(std::uint32_t worker) {
     }
     check_start(attempt);
   }
-  runs_.push_back({worker, attempt, session, false, engine_->now});
+  runs_.push_back({attempt, session, false, engine_->now});
   ++counts_["attempts"];
 }
 
@@ -283,7 +280,7 @@ void LanesModel::finish(std::size_t index, Outcome::Kind kind) {
   running_.erase(running_.find({run.attempt.partition, run.session}));
   const std::uint32_t partition = run.attempt.partition;
   const bool counts = is_current(partition, run.attempt.fence.epoch) && !run.is_terminal;
-  ShardReport& report = engine_->shards[run.worker]->report();
+  ShardReport& report = engine_->shard.report();
   const std::size_t before = report.completions.size();
   // A letter of a skip that is still being written is overtaken by a success.
   Outcome outcome{
@@ -293,15 +290,15 @@ void LanesModel::finish(std::size_t index, Outcome::Kind kind) {
   count_calls(run, outcome.calls);
   check_newer(run);
   const std::vector taken(run.attempt.waiting.begin(), run.attempt.waiting.begin() + outcome.taken);
-  const std::size_t letters = engine_->shards[run.worker]->letters().size();
-  engine_->finish(run.worker, run.attempt, outcome);
+  const std::size_t letters = engine_->shard.letters().size();
+  engine_->finish(run.attempt, outcome);
   if (rng_.chance(1, 20)) {
-    engine_->finish(run.worker, run.attempt, Outcome::ok());  // A second completion
+    engine_->finish(run.attempt, Outcome::ok());  // A second completion
   }
   const bool is_dropped = std::any_of(
       report.completions.begin() + static_cast<std::ptrdiff_t>(before), report.completions.end(),
       [](const Completion& completion) { return completion.fate == Fate::kDropped; });
-  if (!taken.empty() && (is_dropped || engine_->shards[run.worker]->letters().size() > letters)) {
+  if (!taken.empty() && (is_dropped || engine_->shard.letters().size() > letters)) {
     wrong("a record was given up for the failure of its batch");
   }
   if (counts && (kind == Outcome::Kind::kOk || is_dropped)) {
@@ -316,13 +313,12 @@ void LanesModel::finish(std::size_t index, Outcome::Kind kind) {
   }
 }
 
-void LanesModel::answer_letter(std::uint32_t worker, std::size_t index, bool ok) {
-  const DeadLetter letter = engine_->letters[worker][index];
-  engine_->letters[worker].erase(engine_->letters[worker].begin() +
-                                 static_cast<std::ptrdiff_t>(index));
-  ShardReport& report = engine_->shards[worker]->report();
+void LanesModel::answer_letter(std::size_t index, bool ok) {
+  const DeadLetter letter = engine_->letters[index];
+  engine_->letters.erase(engine_->letters.begin() + static_cast<std::ptrdiff_t>(index));
+  ShardReport& report = engine_->shard.report();
   const std::size_t before = report.completions.size();
-  engine_->shards[worker]->letter_done(letter.id, ok, engine_->now);
+  engine_->shard.letter_done(letter.id, ok, engine_->now);
   const std::size_t after = report.completions.size();
   if (after == before) {
     return;
@@ -337,7 +333,7 @@ void LanesModel::answer_letter(std::uint32_t worker, std::size_t index, bool ok)
     ++counts_[completion.fate == Fate::kGapSkipped ? "gaps skipped" : "dead letters"];
   }
   for (Run& run : runs_) {
-    if (completion.fate == Fate::kGapSkipped && !completion.releases && run.worker == worker &&
+    if (completion.fate == Fate::kGapSkipped && !completion.releases &&
         run.attempt.run.lane == letter.id.lane) {
       run.is_terminal = true;
     }
@@ -448,7 +444,6 @@ Outcome::Kind LanesModel::any_outcome() {
 void LanesModel::step() {
   std::uint32_t number = 0;
   any_partition(&number);
-  const std::uint32_t worker = any_worker();
   const std::uint64_t draw = rng_.below(1'000);
   if (engine_->dispatcher.stop_cause().has_value() && rng_.chance(1, 100)) {
     crash();  // the program ends; until then it drains
@@ -461,19 +456,19 @@ void LanesModel::step() {
     refill();
   } else if (draw < 380) {
     engine_->take_messages();
-    engine_->move_message(worker);
+    engine_->move_message();
   } else if (draw < 500) {
-    engine_->take_report(worker);
-    engine_->move_report(worker);
+    engine_->take_report();
+    engine_->move_report();
   } else if (draw < 690) {
-    start(worker);
+    start();
   } else if (draw < 860) {
     if (!runs_.empty() && (!has_slow_handlers_ || rng_.chance(1, 4))) {
       finish(rng_.below(runs_.size()), any_outcome());
     }
   } else if (draw < 900) {
-    if (!engine_->letters[worker].empty()) {
-      answer_letter(worker, rng_.below(engine_->letters[worker].size()), rng_.chance(4, 5));
+    if (!engine_->letters.empty()) {
+      answer_letter(rng_.below(engine_->letters.size()), rng_.chance(4, 5));
     }
   } else if (draw < 930) {
     engine_->advance(milliseconds(rng_.below(60)));
@@ -481,7 +476,7 @@ void LanesModel::step() {
     if (spills_floods_) {
       dispatcher.watch_floods(lanes_.lane_records_max, engine_->now);
     }
-    interrupt(worker, number);
+    interrupt(number);
   } else if (draw < 955) {
     begin_commit();
   } else if (draw < 975) {
@@ -552,11 +547,9 @@ void LanesModel::check_partition(std::uint32_t number) {
 // Everything that is left runs to its end: nothing is stuck, nothing is lost, nothing leaks.
 void LanesModel::finish_everything() {
   engine_->take_messages();
-  for (std::uint32_t worker = 0; worker < dispatch_.workers; ++worker) {
-    engine_->shards[worker]->proceed();
-    engine_->take_report(worker);
-    while (engine_->move_report(worker)) {
-    }
+  engine_->shard.proceed();
+  engine_->take_report();
+  while (engine_->move_report()) {
   }
   if (engine_->dispatcher.stop_cause().has_value()) {
     crash();
@@ -580,19 +573,17 @@ void LanesModel::finish_everything() {
       refill();
     }
     engine_->take_messages();
-    for (std::uint32_t worker = 0; worker < dispatch_.workers; ++worker) {
-      while (engine_->move_message(worker)) {
-      }
-      for (int i = 0; i < 4; ++i) {
-        start(worker);
-      }
-      engine_->take_report(worker);
-      while (!engine_->letters[worker].empty()) {
-        answer_letter(worker, 0, true);
-      }
-      engine_->take_report(worker);
-      while (engine_->move_report(worker)) {
-      }
+    while (engine_->move_message()) {
+    }
+    for (int i = 0; i < 4; ++i) {
+      start();
+    }
+    engine_->take_report();
+    while (!engine_->letters.empty()) {
+      answer_letter(0, true);
+    }
+    engine_->take_report();
+    while (engine_->move_report()) {
     }
     while (!runs_.empty()) {
       finish(0, Outcome::Kind::kOk);
@@ -614,20 +605,16 @@ void LanesModel::finish_everything() {
             std::to_string(partition.position.value()) + (partition.is_paused ? ", paused" : ""));
     }
     wrong(std::to_string(engine_->dispatcher.spilled()) + " records are spilled");
-    for (const auto& shard : engine_->shards) {
-      wrong("a worker has " + std::to_string(shard->size().records) + " records and " +
-            std::to_string(shard->size().waiting) + " timers");
-    }
+    wrong("the lanes have " + std::to_string(engine_->shard.size().records) + " records and " +
+          std::to_string(engine_->shard.size().waiting) + " timers");
     return;
   }
   engine_->advance(std::chrono::minutes(1));
-  for (const auto& shard : engine_->shards) {
-    const LaneShard::Size size = shard->size();
-    if (size.records != 0 || size.running != 0 || size.waiting != 0 ||
-        size.lanes != size.quarantined) {
-      wrong("leak: " + std::to_string(size.records) + " records, " + std::to_string(size.lanes) +
-            " lanes, " + std::to_string(size.quarantined) + " in quarantine");
-    }
+  const LaneShard::Size size = engine_->shard.size();
+  if (size.records != 0 || size.running != 0 || size.waiting != 0 ||
+      size.lanes != size.quarantined) {
+    wrong("leak: " + std::to_string(size.records) + " records, " + std::to_string(size.lanes) +
+          " lanes, " + std::to_string(size.quarantined) + " in quarantine");
   }
   const DispatchCounters& counters = engine_->dispatcher.counters();
   counts_["replay skipped"] += counters.replay_skipped;

@@ -48,7 +48,6 @@ struct ModelPartition {
 };
 
 struct Run {
-  std::uint32_t worker = 0;
   Attempt attempt;
   std::string session;
   bool is_terminal = false;  // its gap was skipped
@@ -72,9 +71,6 @@ class LanesModel {
     *number = static_cast<std::uint32_t>(rng_.below(kPartitions));
     return partitions_[*number];
   }
-  std::uint32_t any_worker() {
-    return static_cast<std::uint32_t>(rng_.below(engine_->shards.size()));
-  }
   bool is_current(std::uint32_t partition, std::uint32_t epoch) const {
     return engine_->dispatcher.is_assigned(partition) &&
            engine_->dispatcher.epoch(partition) == epoch;
@@ -83,17 +79,17 @@ class LanesModel {
   void count_calls(const Run& run, std::uint16_t calls);
   void check_newer(const Run& run);
   // Begins or ends a wait for the running handlers, as a handover does.
-  void interrupt(std::uint32_t worker, std::uint32_t number);
+  void interrupt(std::uint32_t number);
   void append();
   void fetch(std::uint32_t number, std::size_t records_max);
   // Asks for records of a hot session, or gives some of what was asked for.
   void refill();
-  void start(std::uint32_t worker);
+  void start();
   void check_start(const Attempt& attempt);
   // Records that starting an attempt has dropped: a policy's end of a crash loop.
   void take_dropped(const ShardReport& report, std::size_t from);
   void finish(std::size_t index, Outcome::Kind kind);
-  void answer_letter(std::uint32_t worker, std::size_t index, bool ok);
+  void answer_letter(std::size_t index, bool ok);
   void begin_commit();
   void finish_commit(CommitResult result);
   void assign(std::uint32_t number);
@@ -116,8 +112,8 @@ class LanesModel {
   std::vector<Run> runs_;
   std::multiset<std::pair<std::uint32_t, std::string>> running_;
   std::vector<PartitionCommit> in_flight_;
-  // The starts of real calls by worker and tenant; "all" stands for all tenants.
-  std::map<std::pair<std::uint32_t, std::string>, std::multiset<MonotonicTime>> calls_;
+  // The starts of real calls by tenant; "all" stands for all tenants.
+  std::map<std::string, std::multiset<MonotonicTime>> calls_;
   std::optional<Refill> refill_;  // being read
   std::map<std::string, std::uint64_t> counts_;
   std::string problem_;

@@ -64,51 +64,41 @@ std::string name_of(const Attempt& attempt) {
 }
 
 Engine::Engine(const DispatchOptions& dispatch, const LaneOptions& lanes, std::uint64_t seed)
-    : dispatcher(dispatch),
-      to_shard(dispatch.workers),
-      to_dispatcher(dispatch.workers),
-      letters(dispatch.workers) {
-  for (std::uint32_t worker = 0; worker < dispatch.workers; ++worker) {
-    shards.push_back(std::make_unique<LaneShard>(lanes, seed + worker));
-  }
-}
+    : dispatcher(dispatch), shard(lanes, seed) {}
 
 void Engine::take_messages() {
   dispatcher.run_suspects(now);
-  for (std::uint32_t worker = 0; worker < shards.size(); ++worker) {
-    for (ShardMessage& message : dispatcher.messages(worker)) {
-      to_shard[worker].push_back(std::move(message));
-    }
+  for (ShardMessage& message : dispatcher.messages()) {
+    to_shard.push_back(std::move(message));
   }
 }
 
-bool Engine::move_message(std::uint32_t worker) {
-  if (to_shard[worker].empty()) {
+bool Engine::move_message() {
+  if (to_shard.empty()) {
     return false;
   }
-  shards[worker]->apply(to_shard[worker].front(), now);
-  to_shard[worker].pop_front();
+  shard.apply(to_shard.front(), now);
+  to_shard.pop_front();
   return true;
 }
 
-void Engine::take_report(std::uint32_t worker) {
-  LaneShard& shard = *shards[worker];
+void Engine::take_report() {
   shard.report_suspects();
   if (!shard.report().empty()) {
-    to_dispatcher[worker].push_back(std::exchange(shard.report(), {}));
+    to_dispatcher.push_back(std::exchange(shard.report(), {}));
   }
   for (DeadLetter& letter : std::exchange(shard.letters(), {})) {
-    letters[worker].push_back(std::move(letter));
+    letters.push_back(std::move(letter));
   }
   shard.cancels().clear();
 }
 
-bool Engine::move_report(std::uint32_t worker) {
-  if (to_dispatcher[worker].empty()) {
+bool Engine::move_report() {
+  if (to_dispatcher.empty()) {
     return false;
   }
-  dispatcher.take(worker, to_dispatcher[worker].front(), now);
-  to_dispatcher[worker].pop_front();
+  dispatcher.take(to_dispatcher.front(), now);
+  to_dispatcher.pop_front();
   return true;
 }
 
@@ -116,32 +106,26 @@ void Engine::settle() {
   for (bool has_moved = true; has_moved;) {
     has_moved = false;
     take_messages();
-    for (std::uint32_t worker = 0; worker < shards.size(); ++worker) {
-      while (move_message(worker)) {
-        has_moved = true;
-      }
-      take_report(worker);
-      while (move_report(worker)) {
-        has_moved = true;
-      }
+    while (move_message()) {
+      has_moved = true;
+    }
+    take_report();
+    while (move_report()) {
+      has_moved = true;
     }
   }
 }
 
 void Engine::answer_letters(bool ok) {
-  for (std::uint32_t worker = 0; worker < shards.size(); ++worker) {
-    take_report(worker);
-    for (const DeadLetter& letter : std::exchange(letters[worker], {})) {
-      shards[worker]->letter_done(letter.id, ok, now);
-    }
+  take_report();
+  for (const DeadLetter& letter : std::exchange(letters, {})) {
+    shard.letter_done(letter.id, ok, now);
   }
 }
 
 void Engine::advance(Duration by) {
   now += by;
-  for (const auto& shard : shards) {
-    shard->advance(now);
-  }
+  shard.advance(now);
 }
 
 void LanesTest::assign() {
@@ -184,10 +168,10 @@ void LanesTest::refill(const std::vector<Offset>& lost) {
 
 std::optional<Attempt> LanesTest::start() {
   Attempt attempt;
-  bool has_started = engine.start(0, attempt);
-  if (!has_started && !engine.shards[0]->report().suspects.empty()) {
+  bool has_started = engine.start(attempt);
+  if (!has_started && !engine.shard.report().suspects.empty()) {
     engine.settle();  // for their turn
-    has_started = engine.start(0, attempt);
+    has_started = engine.start(attempt);
   }
   return has_started ? std::optional(attempt) : std::nullopt;
 }

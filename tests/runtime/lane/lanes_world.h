@@ -42,34 +42,34 @@ RecordBlock make_block(const TestLog& log, const std::vector<Offset>& offsets);
 // The number that make_block() wrote into the record.
 std::uint64_t number_of(const RecordView& record);
 
-// A dispatcher and its workers' lanes, joined by queues that the test moves one message at a time.
+// A dispatcher and its lanes, joined by queues that the test moves one message at a time.
 struct Engine {
   Engine(const DispatchOptions& dispatch, const LaneOptions& lanes, std::uint64_t seed);
 
   Dispatcher dispatcher;
-  std::vector<std::unique_ptr<LaneShard>> shards;
-  std::vector<std::deque<ShardMessage>> to_shard;
-  std::vector<std::deque<ShardReport>> to_dispatcher;
-  std::vector<std::vector<DeadLetter>> letters;  // by worker, not answered yet
+  LaneShard shard;
+  std::deque<ShardMessage> to_shard;
+  std::deque<ShardReport> to_dispatcher;
+  std::vector<DeadLetter> letters;  // not answered yet
   MonotonicTime now{std::chrono::seconds(1)};
 
   void take_messages();
   // False when nothing was there.
-  bool move_message(std::uint32_t worker);
-  void take_report(std::uint32_t worker);
-  bool move_report(std::uint32_t worker);
+  bool move_message();
+  void take_report();
+  bool move_report();
   // Moves everything that is under way until nothing is.
   void settle();
-  bool start(std::uint32_t worker, Attempt& attempt) { return shards[worker]->start(attempt, now); }
-  void finish(std::uint32_t worker, const Attempt& attempt, Outcome outcome) {
-    shards[worker]->finish(attempt.run, std::move(outcome), now);
+  bool start(Attempt& attempt) { return shard.start(attempt, now); }
+  void finish(const Attempt& attempt, Outcome outcome) {
+    shard.finish(attempt.run, std::move(outcome), now);
   }
   // Answers every letter.
   void answer_letters(bool ok);
   void advance(Duration by);
 };
 
-// One worker, one partition, whose records a test writes and whose handler it plays.
+// One partition, whose records a test writes and whose handler it plays.
 class LanesTest {
  public:
   explicit LanesTest(LaneOptions lanes = {}, DispatchOptions dispatch = {})
@@ -92,7 +92,7 @@ class LanesTest {
   // "session/number" of each, started and finished with `ok` until nothing is ready.
   std::vector<std::string> run_all();
   void finish(const Attempt& attempt, Outcome outcome) {
-    engine.finish(0, attempt, std::move(outcome));
+    engine.finish(attempt, std::move(outcome));
     engine.settle();
   }
   void fail(const Attempt& attempt) {
@@ -101,7 +101,7 @@ class LanesTest {
   Offset commit_value() { return engine.dispatcher.tracker(0).commit_value(); }
   // Commits and remembers what was written.
   void commit();
-  const ShardCounters& counters() { return engine.shards[0]->counters(); }
+  const ShardCounters& counters() { return engine.shard.counters(); }
 
  private:
   std::vector<std::uint64_t> numbers_;

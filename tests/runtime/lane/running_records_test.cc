@@ -26,8 +26,8 @@ struct Disk {
   testing::MemoryFileSystem files;
   testing::ManualClock clock;
 
-  std::unique_ptr<RunningRecords> open(std::uint32_t workers = 2) {
-    auto records = RunningRecords::open(files, kPath, workers, clock);
+  std::unique_ptr<RunningRecords> open(std::uint32_t slots = RunningRecords::kSlotsOfWorker) {
+    auto records = RunningRecords::open(files, kPath, clock, slots);
     EXPECT_TRUE(records.ok()) << records.error().to_string();
     return std::move(records).value();
   }
@@ -40,13 +40,13 @@ struct Disk {
 TEST(RunningRecords, NamesWhatRanWhenTheProcessEnded) {
   Disk disk;
   auto records = disk.open();
-  const std::uint32_t ended = records->of_worker(0).begin(kChat, Offset(7), 0, {});
-  records->of_worker(0).begin(kChat, Offset(0), 0, {});
-  records->of_worker(0).end(ended);
-  records->of_worker(1).begin(kOther, Offset(9), 2, {});
+  const std::uint32_t ended = records->running().begin(kChat, Offset(7), 0, {});
+  records->running().begin(kChat, Offset(0), 0, {});
+  records->running().end(ended);
+  records->running().begin(kOther, Offset(9), 2, {});
   disk.files.process_crash();
 
-  // Another number of workers reads the same file.
+  // Another number of slots reads the same file.
   const auto next = disk.open(5);
   EXPECT_EQ(next->suspects(kChat), (Crashes{{Offset(0), 1}}));
   EXPECT_EQ(next->suspects(kOther), (Crashes{{Offset(9), 3}}));
@@ -56,7 +56,7 @@ TEST(RunningRecords, AProcessThatEndsInOrderSuspectsNobody) {
   Disk disk;
   {
     const auto records = disk.open();
-    records->of_worker(1).begin(kChat, Offset(7), 0, {});
+    records->running().begin(kChat, Offset(7), 0, {});
   }
   EXPECT_FALSE(disk.open()->has_suspects());
 }
@@ -64,9 +64,9 @@ TEST(RunningRecords, AProcessThatEndsInOrderSuspectsNobody) {
 // A process that ends before it could commit them changes nothing, however often.
 TEST(RunningRecords, KeepsSuspectsUntilTheyAreForgotten) {
   Disk disk;
-  disk.open()->of_worker(0).begin(kChat, Offset(7), 0, {});
+  disk.open()->running().begin(kChat, Offset(7), 0, {});
   auto records = disk.open();
-  records->of_worker(0).begin(kChat, Offset(7), 0, {});
+  records->running().begin(kChat, Offset(7), 0, {});
   disk.files.process_crash();
   for (int process = 0; process < 3; ++process) {
     records = disk.open();
@@ -84,9 +84,9 @@ TEST(RunningRecords, ForgetsWhatACommitHasNamedOrFinished) {
   Disk disk;
   auto records = disk.open();
   for (const std::int64_t offset : {3, 5, 7, 9}) {
-    records->of_worker(0).begin(kChat, Offset(offset), 0, {});
+    records->running().begin(kChat, Offset(offset), 0, {});
   }
-  records->of_worker(0).begin(kOther, Offset(3), 0, {});
+  records->running().begin(kOther, Offset(3), 0, {});
   disk.files.process_crash();
   records = disk.open();
   records->forget_suspects(kChat, Offset(5), {{Offset(7), 1}});
@@ -112,7 +112,7 @@ TEST(RunningRecords, ForgetsForGoodWhatTheLogHasLost) {
   Disk disk;
   auto records = disk.open();
   for (const std::int64_t offset : {3, 5, 7}) {
-    records->of_worker(0).begin(kChat, Offset(offset), 0, {});
+    records->running().begin(kChat, Offset(offset), 0, {});
   }
   disk.files.process_crash();
   records = disk.open();
@@ -124,7 +124,7 @@ TEST(RunningRecords, ForgetsForGoodWhatTheLogHasLost) {
 TEST(RunningRecords, GoesWithoutASlotWhenAllAreTaken) {
   Disk disk;
   const auto records = disk.open(1);
-  RunningSlots& slots = records->of_worker(0);
+  RunningSlots& slots = records->running();
   for (std::uint32_t i = 0; i < RunningRecords::kSlotsOfWorker; ++i) {
     EXPECT_NE(slots.begin(kChat, Offset(i), 0, {}), RunningSlots::kNoSlot);
   }
@@ -160,11 +160,11 @@ TEST(RunningRecords, ReplacesWhatItCannotReadAndSaysSo) {
 TEST(RunningRecords, RefusesASecondWriterAndAFullDisk) {
   Disk disk;
   const auto first = disk.open();
-  EXPECT_EQ(RunningRecords::open(disk.files, kPath, 1, disk.clock).error().code(), Errc::kLocked);
+  EXPECT_EQ(RunningRecords::open(disk.files, kPath, disk.clock).error().code(), Errc::kLocked);
   disk.files.set_fault([](testing::MemoryFileSystem::Operation, const std::string& path) {
     return path.starts_with("/state/full") ? Status(Error(Errc::kNoSpace, "full")) : Status();
   });
-  EXPECT_EQ(RunningRecords::open(disk.files, "/state/full", 1, disk.clock).error().code(),
+  EXPECT_EQ(RunningRecords::open(disk.files, "/state/full", disk.clock).error().code(),
             Errc::kNoSpace);
 }
 

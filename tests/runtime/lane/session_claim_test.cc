@@ -228,7 +228,7 @@ TEST(GroupCrashes, ASlowCrashIsFoundWhileOtherSessionsMakeProgress) {
   // A worker that leaves that attempt open.
   class Worker final : public testing::TestWorker {
    public:
-    explicit Worker(Processes& group) : TestWorker(group.world.handlers, 0), group_(group) {}
+    explicit Worker(Processes& group) : TestWorker(group.world.handlers), group_(group) {}
     void run(LaneRuns& runs) override {
       for (Attempt attempt; runs.next(attempt);) {
         if (group_.handle(attempt); attempt.session.view() != "session-2") {

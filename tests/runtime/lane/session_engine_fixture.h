@@ -90,7 +90,6 @@ struct TestHandlers {
   CondVar condition;
   std::map<std::string, std::vector<std::string>> seen WEIR_GUARDED_BY(mutex);  // by session
   std::vector<std::string> letters WEIR_GUARDED_BY(mutex);
-  std::map<std::uint32_t, int> flushes WEIR_GUARDED_BY(mutex);
   bool is_shut WEIR_GUARDED_BY(mutex) = false;  // handlers wait while it is
   int inside WEIR_GUARDED_BY(mutex) = 0;
   std::function<Outcome(const Attempt&)> outcome = [](const Attempt&) { return Outcome::ok(); };
@@ -112,7 +111,7 @@ struct TestHandlers {
 
 class TestWorker : public LaneWorker {
  public:
-  TestWorker(TestHandlers& handlers, std::uint32_t number) : handlers_(handlers), number_(number) {}
+  explicit TestWorker(TestHandlers& handlers) : handlers_(handlers) {}
 
   void run(LaneRuns& runs) override {
     Attempt attempt;
@@ -129,13 +128,7 @@ class TestWorker : public LaneWorker {
       runs.answer_letter(letter.id, true);
     }
   }
-  Status flush() override {
-    {
-      const MutexLock lock(handlers_.mutex);
-      ++handlers_.flushes[number_];
-    }
-    return handlers_.flush();
-  }
+  Status flush() override { return handlers_.flush(); }
 
  private:
   Outcome handle(const Attempt& attempt) {
@@ -158,16 +151,10 @@ class TestWorker : public LaneWorker {
   }
 
   TestHandlers& handlers_;
-  std::uint32_t number_;
 };
 
-// Every processor has a pool. Only a custom engine binds sessions to workers.
-enum class Workers { kPool, kBound };
-
 struct EngineWorld {
-  explicit EngineWorld(SessionOptions chosen = {}, std::int32_t partitions = 2,
-                       Workers kind = Workers::kPool)
-      : options(chosen), workers(kind) {
+  explicit EngineWorld(SessionOptions chosen = {}, std::int32_t partitions = 2) : options(chosen) {
     EXPECT_TRUE(backend.admin().create_topic({"chat", partitions, {}}).ok());
     for (std::int32_t i = 0; i < partitions; ++i) {
       all.push_back({"chat", PartitionId(i)});
@@ -182,12 +169,8 @@ struct EngineWorld {
     parts.clock = options.has_threads ? &system_clock() : static_cast<const Clock*>(&clock);
     parts.group = &group;
     parts.source = source.get();
-    parts.make_worker = [this](std::uint32_t number) {
-      return std::make_unique<TestWorker>(handlers, number);
-    };
-    if (workers == Workers::kPool) {
-      parts.make_writer = [this] { return std::make_unique<TestWorker>(handlers, 0); };
-    }
+    parts.make_worker = [this](std::uint32_t) { return std::make_unique<TestWorker>(handlers); };
+    parts.make_writer = [this] { return std::make_unique<TestWorker>(handlers); };
     parts.start_offset = [](const TopicPartition&) { return Offset(0); };
     parts.log_end = [this](const TopicPartition&) { return log_end; };
     if (change_parts) {
@@ -250,7 +233,6 @@ struct EngineWorld {
   }
 
   SessionOptions options;
-  Workers workers;
   ManualClock clock;
   MemoryBackend backend{clock};
   FakeGroup group;
@@ -269,10 +251,9 @@ inline SessionOptions without_threads() {
   return options;
 }
 
-inline SessionOptions with_threads(SessionDispatch dispatch) {
+inline SessionOptions with_threads() {
   SessionOptions options;
   options.workers = 3;
-  options.dispatch = dispatch;
   options.retry.backoff_base = std::chrono::milliseconds(1);
   options.commit_interval = std::chrono::milliseconds(10);
   return options;

@@ -30,8 +30,8 @@ TEST(SessionEngine, RunsAndCommitsEverything) {
 }
 
 // Retries, dead letters and real threads, every order checked.
-void run_threads(SessionDispatch dispatch, testing::Workers workers = testing::Workers::kBound) {
-  World world(with_threads(dispatch), 2, workers);
+TEST(SessionEngine, KeepsOrderWithThreadsAndFailures) {
+  World world(with_threads());
   std::atomic<std::uint32_t> draws = 0;
   world.handlers.outcome = [&](const Attempt& attempt) {
     return attempt.number == 1 && draws++ % 10 == 0
@@ -47,21 +47,9 @@ void run_threads(SessionDispatch dispatch, testing::Workers workers = testing::W
   EXPECT_EQ(world.engine->signals().commit_regressions, 0U);
 }
 
-TEST(SessionEngine, KeepsOrderWithThreadsAndFailuresInAPool) {
-  run_threads(SessionDispatch::kLocal, testing::Workers::kPool);
-}
-
-TEST(SessionEngine, KeepsOrderWithThreadsAndFailuresLocal) {
-  run_threads(SessionDispatch::kLocal);
-}
-
-TEST(SessionEngine, KeepsOrderWithThreadsAndFailuresSpread) {
-  run_threads(SessionDispatch::kSpread);
-}
-
 // SP #2128, franz-go #1200: polling goes on while every handler is stuck.
 TEST(SessionEngine, PollsWhileHandlersBlock) {
-  World world(with_threads(SessionDispatch::kSpread));
+  World world(with_threads());
   {
     const MutexLock lock(world.handlers.mutex);
     world.handlers.is_shut = true;
@@ -80,7 +68,7 @@ TEST(SessionEngine, PollsWhileHandlersBlock) {
 // backbeat #2740, PostHog #80897: what runs ends and is committed; then the rest
 // is the next owner's.
 TEST(SessionEngine, RevokeDrainsThenCommitsThenReleases) {
-  World world(with_threads(SessionDispatch::kLocal));
+  World world(with_threads());
   {
     const MutexLock lock(world.handlers.mutex);
     world.handlers.is_shut = true;
@@ -212,23 +200,21 @@ TEST(SessionEngine, CloseReportsARejectedLastCommit) {
   EXPECT_EQ(world.group.offset(0), Offset(0));
 }
 
-// Every worker flushes between the snapshot and the commit.
-TEST(SessionEngine, EveryWorkerFlushesBeforeACommit) {
-  SessionOptions options = with_threads(SessionDispatch::kLocal);
-  options.commit_interval = milliseconds(1);
-  World world(options, 2, testing::Workers::kBound);
+TEST(SessionEngine, FlushesBeforeEachCommit) {
+  std::atomic<int> flushes = 0;
+  World world(with_threads());
+  world.handlers.flush = [&] {
+    ++flushes;
+    return Status();
+  };
   world.produce(4, 10);
   world.run_until([&] { return world.group.offset(0) == Offset(20); });
-
-  const MutexLock lock(world.handlers.mutex);
-  for (std::uint32_t worker = 0; worker < 3; ++worker) {
-    EXPECT_GE(world.handlers.flushes[worker], 1);
-  }
+  EXPECT_GE(flushes.load(), world.group.commits);
 }
 
 // A close waits for dead letters, and with kDrainQueued for all that was fetched.
 TEST(SessionEngine, CloseDrainsWhatWasFetched) {
-  SessionOptions options = with_threads(SessionDispatch::kSpread);
+  SessionOptions options = with_threads();
   options.retry.attempts_max = 1;
   World world(options);
   world.handlers.outcome = [](const Attempt& attempt) {
@@ -248,7 +234,7 @@ TEST(SessionEngine, CloseDrainsWhatWasFetched) {
 
 // PC #787: a close has an absolute end, also while a record keeps failing.
 TEST(SessionEngine, CloseEndsAtItsDeadline) {
-  SessionOptions options = with_threads(SessionDispatch::kLocal);
+  SessionOptions options = with_threads();
   options.retry = {.backoff_base = milliseconds(1),
                    .backoff_max = milliseconds(1),
                    .attempts_max = 0,
@@ -269,7 +255,7 @@ TEST(SessionEngine, CloseEndsAtItsDeadline) {
 
 // A callback of the group ends by its deadline although a handler does not.
 TEST(SessionEngine, RevokeEndsAtItsDeadlineWhileAHandlerHangs) {
-  SessionOptions options = with_threads(SessionDispatch::kLocal);
+  SessionOptions options = with_threads();
   options.drain_max = milliseconds(200);
   World world(options);
   {
@@ -297,7 +283,7 @@ TEST(SessionEngine, RevokeEndsAtItsDeadlineWhileAHandlerHangs) {
 
 // PC #637: a storm of hand-overs makes progress, keeps order and closes.
 TEST(SessionEngine, RebalanceStormMakesProgress) {
-  World world(with_threads(SessionDispatch::kSpread));
+  World world(with_threads());
   world.produce(20, 500);
   int storms = 0;
   world.run_until([&] {

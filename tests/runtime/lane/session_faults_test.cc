@@ -27,7 +27,7 @@ Status run_until_error(World& world) {
 
 // No exception leaves the engine, or a thread of it.
 TEST(SessionFaults, ExceptionsOfAWorkerAreErrors) {
-  for (const SessionOptions& options : {without_threads(), with_threads(SessionDispatch::kLocal)}) {
+  for (const SessionOptions& options : {without_threads(), with_threads()}) {
     World world(options);
     world.handlers.outcome = [](const Attempt&) -> Outcome { throw std::runtime_error("odd"); };
     world.produce(4, 10);
@@ -48,18 +48,17 @@ TEST(SessionFaults, AFlushThatThrowsIsAFlushThatFailed) {
   EXPECT_EQ(world.group.commits, 0);
 }
 
-// A worker that does not exist is nobody's.
-TEST(SessionFaults, OutcomesForOtherWorkersAreIgnored) {
+TEST(SessionFaults, OutcomesOfUnknownAttemptsAreIgnored) {
   World world(without_threads());
-  world.engine->finish(7, {}, Outcome::ok());
-  world.engine->answer_letter(7, {}, true);
+  world.engine->finish({}, Outcome::ok());
+  world.engine->answer_letter({}, true);
   world.produce(2, 2);
   world.run_all();
 }
 
 // The lanes are their threads' alone.
 TEST(SessionFaults, NextDueIsForEnginesWithoutThreads) {
-  World world(with_threads(SessionDispatch::kLocal));
+  World world(with_threads());
   world.produce(2, 2);
   world.run_all();
   EXPECT_FALSE(world.engine->next_due().has_value());

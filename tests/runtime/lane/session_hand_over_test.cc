@@ -68,7 +68,7 @@ TEST(SessionHandOver, AFlushThatFailsAtARevokeEndsAllCommits) {
 
 // A flush that ends after its commit was given up.
 TEST(SessionHandOver, ALateFlushThatFailsEndsAllCommits) {
-  SessionOptions options = only_last_commits(with_threads(SessionDispatch::kLocal));
+  SessionOptions options = only_last_commits(with_threads());
   options.workers = 1;
   options.drain_max = milliseconds(50);
   World world(options);

@@ -83,7 +83,7 @@ struct World : testing::EngineWorld {
 };
 
 SessionOptions one_thread() {
-  SessionOptions options = testing::with_threads(SessionDispatch::kLocal);
+  SessionOptions options = testing::with_threads();
   options.workers = 1;
   return options;
 }

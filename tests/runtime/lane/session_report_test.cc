@@ -121,7 +121,7 @@ class Polling {
 };
 
 TEST(SessionReport, TellsOfOneSessionAlone) {
-  SessionOptions options = testing::with_threads(SessionDispatch::kSpread);
+  SessionOptions options = testing::with_threads();
   options.retry.backoff_base = std::chrono::hours(1);
   options.retry.backoff_max = std::chrono::hours(1);
   EngineWorld world(options, 1);
@@ -207,7 +207,7 @@ TEST(SessionReport, ThePollingThreadDoesNotWaitForItself) {
 
 // A plain handler that never returns occupies its worker: what it runs is told all the same.
 TEST(SessionReport, ShowsWhatASilentWorkerRuns) {
-  SessionOptions options = testing::with_threads(SessionDispatch::kLocal);
+  SessionOptions options = testing::with_threads();
   options.workers = 1;
   EngineWorld world(options, 1);
   {

@@ -14,7 +14,6 @@ TEST(SessionSettings, DefaultsAreThoseOfTheOptions) {
   const SessionOptions read = *parse_session_options({});
   const SessionOptions is;
   EXPECT_EQ(read.workers, is.workers);
-  EXPECT_EQ(read.dispatch, is.dispatch);
   EXPECT_EQ(read.retry.backoff_base, is.retry.backoff_base);
   EXPECT_EQ(read.retry.backoff_multiplier, is.retry.backoff_multiplier);
   EXPECT_EQ(read.retry.backoff_max, is.retry.backoff_max);
@@ -53,8 +52,7 @@ TEST(SessionSettings, ReadsFractionalRatesAndRefusesOtherText) {
 }
 
 TEST(SessionSettings, ReadsWordsAndMilliseconds) {
-  const Result<SessionOptions> read = parse_session_options({{"session.dispatch", "spread"},
-                                                             {"session.on.exhausted", "quarantine"},
+  const Result<SessionOptions> read = parse_session_options({{"session.on.exhausted", "quarantine"},
                                                              {"session.retry.backoff.base.ms", "7"},
                                                              {"session.retry.jitter.percent", "50"},
                                                              {"session.null.session", "unordered"},
@@ -62,7 +60,6 @@ TEST(SessionSettings, ReadsWordsAndMilliseconds) {
                                                              {"session.gap.guard", "false"},
                                                              {"session.hot", "spill"}});
   ASSERT_TRUE(read.ok()) << read.error().to_string();
-  EXPECT_EQ(read->dispatch, SessionDispatch::kSpread);
   EXPECT_EQ(read->retry.on_exhausted, OnExhausted::kQuarantine);
   EXPECT_EQ(read->retry.backoff_base, milliseconds(7));
   EXPECT_EQ(read->retry.jitter, 0.5);

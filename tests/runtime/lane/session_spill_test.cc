@@ -72,18 +72,14 @@ TEST(HotSession, IsReadAgainFromTheLogInOrder) {
 }
 
 TEST(HotSession, KeepsOrderWithThreads) {
-  for (const SessionDispatch dispatch : {SessionDispatch::kLocal, SessionDispatch::kSpread}) {
-    SpillingWorld world(with_threads(dispatch));
-    world.workers = dispatch == SessionDispatch::kSpread ? testing::Workers::kBound : world.workers;
-    world.restart();
-    world.produce(3, 2'000);
-    world.produce(50, 20);
-    world.run_all();
-    ASSERT_TRUE(world.engine->close(SessionEngine::Close::kDrainRunning, seconds(30)).ok());
-    world.expect_everything_in_order();
-    EXPECT_GT(world.engine->signals().spilled, 0U);
-    EXPECT_EQ(world.group.offset(0), Offset(7'000));
-  }
+  SpillingWorld world(with_threads());
+  world.produce(3, 2'000);
+  world.produce(50, 20);
+  world.run_all();
+  ASSERT_TRUE(world.engine->close(SessionEngine::Close::kDrainRunning, seconds(30)).ok());
+  world.expect_everything_in_order();
+  EXPECT_GT(world.engine->signals().spilled, 0U);
+  EXPECT_EQ(world.group.offset(0), Offset(7'000));
 }
 
 TEST(HotSession, FinishesWhatRetentionTook) {
@@ -114,6 +110,7 @@ TEST(HotSession, NeedsASecondSource) {
   parts.group = &world.group;
   parts.source = world.source.get();
   parts.make_worker = [](std::uint32_t) { return nullptr; };
+  parts.make_writer = [] { return nullptr; };
   parts.start_offset = [](const TopicPartition&) { return Offset(0); };
   EXPECT_THAT(SessionEngine::open(options, std::move(parts), {}).error().message(),
               ::testing::HasSubstr("spill_source"));

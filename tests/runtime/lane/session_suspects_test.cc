@@ -39,8 +39,8 @@ void keep_running_records(World& world, testing::MemoryFileSystem& files) {
 TEST(SessionEngine, CommitsASuspectsCountBeforeItRuns) {
   testing::MemoryFileSystem files;
   World world(without_threads());
-  auto former = std::move(RunningRecords::open(files, kPath, 1, world.clock)).value();
-  former->of_worker(0).begin(RunningRecords::partition_id(world.all[1]), Offset(3), 0, {});
+  auto former = std::move(RunningRecords::open(files, kPath, world.clock)).value();
+  former->running().begin(RunningRecords::partition_id(world.all[1]), Offset(3), 0, {});
   files.process_crash();
   keep_running_records(world, files);
   int suspects = 0;
@@ -65,9 +65,9 @@ TEST(SessionEngine, CommitsASuspectsCountBeforeItRuns) {
 TEST(SessionEngine, KnowsSuspectsThatNoCommitHasNamed) {
   testing::MemoryFileSystem files;
   World world(without_threads());
-  auto former = std::move(RunningRecords::open(files, kPath, 1, world.clock)).value();
+  auto former = std::move(RunningRecords::open(files, kPath, world.clock)).value();
   for (int i = 0; i < 20; ++i) {
-    former->of_worker(0).begin(RunningRecords::partition_id(world.all[0]), Offset(i), 0, {});
+    former->running().begin(RunningRecords::partition_id(world.all[0]), Offset(i), 0, {});
   }
   files.process_crash();
   keep_running_records(world, files);
@@ -151,8 +151,8 @@ TEST(SessionEngine, ASuspectThatHangsHoldsTheOthersForASecond) {
   std::promise<void> end;
   std::atomic<bool> hangs{false};
   World world(options);
-  auto former = std::move(RunningRecords::open(files, kPath, 2, world.clock)).value();
-  former->of_worker(0).begin(RunningRecords::partition_id(world.all[0]), Offset(0), 1, {});
+  auto former = std::move(RunningRecords::open(files, kPath, world.clock)).value();
+  former->running().begin(RunningRecords::partition_id(world.all[0]), Offset(0), 1, {});
   files.process_crash();
   world.change_parts = [&](SessionEngine::Parts& parts) {
     source.emplace(*parts.source);

@@ -31,15 +31,6 @@ class ReleasePacer;
 }
 /// @endcond
 
-/// How an engine without a worker pool binds sessions to workers (see
-/// SessionEngine::Parts::make_writer).
-enum class SessionDispatch {
-  /// One worker runs all sessions of a partition. Use it with at least as many partitions as
-  /// workers.
-  kLocal,
-  kSpread,  ///< Sessions are spread over all workers, so one partition can use every core.
-};
-
 /// What happens when a session's backlog exceeds its buffer.
 enum class HotSession {
   kPause,  ///< The partition pauses, so its other sessions also wait.
@@ -57,8 +48,6 @@ struct SessionOptions {
   /// If false, no threads are started and run_once() runs the handlers. Use this for tests and
   /// simulated time.
   bool has_threads = true;
-  /// `session.dispatch`: how sessions are bound to workers if there is no pool.
-  SessionDispatch dispatch = SessionDispatch::kLocal;
   RetryPolicy retry;  ///< When failed records are retried, and what happens after that.
   /// `session.crashes.max`: crashes during one record before `session.on.exhausted` applies. 0
   /// means no limit.
@@ -86,7 +75,7 @@ struct SessionOptions {
   std::uint32_t spilled_records_max = 1U << 22U;
   /// `session.buffer.bytes.max`: the limit on fetched bytes held in memory.
   std::uint64_t buffer_bytes_max = 256U << 20U;
-  /// `session.lanes.max`: the most lanes of the pool, or of each worker if there is no pool.
+  /// `session.lanes.max`: the most lanes of the pool.
   std::uint32_t lanes_max = 1'000'000;
   /// `session.in.flight.max`: the most concurrent attempts of one worker.
   std::uint32_t running_max = 1'024;
@@ -255,7 +244,9 @@ class SessionEngine {
     const Clock* clock = nullptr;    ///< The source of time.
     Group* group = nullptr;          ///< The group, which must not have been joined yet.
     RecordSource* source = nullptr;  ///< The source, which must have no assignment.
-    MakeWorker make_worker;          ///< Creates the workers.
+    /// Creates the workers. They form a pool in which any idle worker takes any ready session, and
+    /// open() creates session_workers_max() of them.
+    MakeWorker make_worker;
     /// Returns where a partition without a committed offset starts (`auto.offset.reset`).
     StartOffset start_offset;
     /// Returns the high watermark. Lane map entries above it refer to truncated records and are
@@ -295,11 +286,8 @@ class SessionEngine {
     /// Returns the CPU utilization since the last call, from 0 to 1. If it is empty, the engine
     /// never suggests scaling out.
     std::function<double()> cpu_share = {};
-    /// If set, the workers form a pool in which any idle worker takes any ready session. open()
-    /// creates session_workers_max() of them. The writer has its own thread, receives no attempts,
-    /// and takes all calls of write() and flush(); its flush() must cover every worker's effects.
-    /// If unset, sessions are bound to workers (SessionDispatch) and a commit waits for each
-    /// worker.
+    /// Creates the writer, which is required. It has its own thread, receives no attempts, and
+    /// takes all calls of write() and flush(); its flush() must cover every worker's effects.
     std::function<std::unique_ptr<LaneWorker>()> make_writer = {};
     /// Called after on_assigned with the epoch of the new assignment. An attempt or dead-letter
     /// record with another epoch belongs to an earlier assignment and must have no effect.
@@ -369,10 +357,10 @@ class SessionEngine {
   virtual Status close(Close mode, Duration deadline) = 0;
 
   /// Reports the outcome of an attempt that did not end in LaneWorker::run(). Thread-safe.
-  virtual void finish(std::uint32_t worker, RunId run, Outcome outcome) = 0;
+  virtual void finish(RunId run, Outcome outcome) = 0;
 
   /// Reports whether a dead-letter record was written. Thread-safe.
-  virtual void answer_letter(std::uint32_t worker, RunId letter, bool ok) = 0;
+  virtual void answer_letter(RunId letter, bool ok) = 0;
 
   /// Makes the workers and the polling thread read the clock again. Thread-safe.
   virtual void wake() = 0;

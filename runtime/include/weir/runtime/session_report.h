@@ -23,7 +23,7 @@ inline constexpr std::size_t kDeadLetterReasonsMax = 8;
 inline constexpr std::size_t kErrorsMax = 32;
 
 /// A histogram of active sessions by their number of fetched, unfinished records. It samples the
-/// first 10,000 sessions of each worker.
+/// first 10,000 sessions.
 struct LaneDepths {
   /// The inclusive upper bounds of the buckets.
   static constexpr std::array<std::uint32_t, 9> kBounds{1, 2, 5, 10, 20, 50, 100, 200, 500};
@@ -39,14 +39,6 @@ struct LaneDepths {
     }
     ++lanes[at];
     records += depth;
-  }
-
-  /// Merges another histogram.
-  void add(const LaneDepths& other) {
-    for (std::size_t i = 0; i < lanes.size(); ++i) {
-      lanes[i] += other.lanes[i];
-    }
-    records += other.records;
   }
 };
 
