@@ -54,9 +54,6 @@ Status read_protobuf_for_json(std::string_view bytes, google::protobuf::Message&
 // JSON cannot hold. Errors: kInvalidArgument.
 Status print_protobuf_json(const google::protobuf::Message& message, std::string& out,
                            std::vector<std::string>& omitted);
-// The same in the form of the converter of libprotobuf 3.21, which later versions have changed.
-// Errors: also kUnsupported, where the result would differ from that form.
-Status print_legacy_protobuf_json(const google::protobuf::Message& message, std::string& out);
 // Appends the encoding of the JSON to `out`, which is unchanged after an error.
 // Requires: `message` is empty. Errors: kInvalidArgument.
 Status encode_protobuf_json(std::string_view json, google::protobuf::Message& message,

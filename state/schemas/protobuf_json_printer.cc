@@ -104,44 +104,10 @@ int member_rank(const pb::Message& message, const pb::FieldDescriptor& field) {
   return follows ? field.number() : 0;
 }
 
-enum class JsonDialect : std::uint8_t { kCurrent, kLegacy };
-
-bool has_member(const pb::Message& message, const pb::FieldDescriptor& field, JsonDialect dialect) {
-  if (dialect == JsonDialect::kLegacy) {
-    if (field.is_extension()) {
-      return false;
-    }
-    if (field.type() == pb::FieldDescriptor::TYPE_GROUP) {
-      return field.containing_oneof() == nullptr;
-    }
-    if (field.message_type() == nullptr && field.containing_oneof() == nullptr) {
-      return true;
-    }
-  }
+bool has_member(const pb::Message& message, const pb::FieldDescriptor& field) {
   const pb::Reflection& reflection = *message.GetReflection();
   return field.is_repeated() ? !field.is_extension() || reflection.FieldSize(message, &field) > 0
                              : !field.has_presence() || reflection.HasField(message, &field);
-}
-
-// Whether libprotobuf 3.21 prints this field, when it is unset, unlike its default value.
-bool has_irregular_default(const pb::FieldDescriptor& field) {
-  switch (field.type()) {
-    case pb::FieldDescriptor::TYPE_FLOAT:
-      return !std::isfinite(field.default_value_float()) ||
-             std::abs(field.default_value_float()) == std::numeric_limits<float>::max();
-    case pb::FieldDescriptor::TYPE_DOUBLE:
-      return !std::isfinite(field.default_value_double());
-    case pb::FieldDescriptor::TYPE_BYTES:
-      return std::ranges::any_of(field.default_value_string(), [](char c) {
-        return c < ' ' || c > '~' || c == '"' || c == '\'' || c == '\\';
-      });
-    case pb::FieldDescriptor::TYPE_ENUM:
-      return is_protobuf_null(field) ||
-             field.default_value_enum() !=
-                 field.enum_type()->FindValueByNumber(field.default_value_enum()->number());
-    default:
-      return false;
-  }
 }
 
 // One value of a field.
@@ -160,14 +126,14 @@ struct FieldValue {
 
 class ProtobufPrinter {
  public:
-  ProtobufPrinter(std::string& out, std::vector<std::string>& omitted, JsonDialect dialect)
-      : out_(out), omitted_(omitted), dialect_(dialect) {}
+  ProtobufPrinter(std::string& out, std::vector<std::string>& omitted)
+      : out_(out), omitted_(omitted) {}
 
   Status print_message(const pb::Message& message) {
     if (++depth_ > kProtobufDepthMax + 1) {
       return unprintable(fmt::format("messages are nested more than {} deep", kProtobufDepthMax));
     }
-    WEIR_TRY(note_unknown_fields(message));
+    note_unknown_fields(message);
     WEIR_TRY(print_in_form(message));
     --depth_;
     return {};
@@ -178,13 +144,6 @@ class ProtobufPrinter {
 
   static Error unprintable(std::string cause) { return {Errc::kInvalidArgument, std::move(cause)}; }
 
-  static Error no_legacy_form(std::string_view cause) {
-    return {Errc::kUnsupported,
-            fmt::format("{}, so this build cannot write the key as release 0.3 did; export to a "
-                        "new destination, or use a build with Protobuf 3.21",
-                        cause)};
-  }
-
   Status put(std::string_view text) {
     out_ += text;
     return {};
@@ -192,28 +151,12 @@ class ProtobufPrinter {
 
   void separate() { out_ += out_.back() == '{' || out_.back() == '[' ? "" : ","; }
 
-  Status note_unknown_fields(const pb::Message& message) {
+  void note_unknown_fields(const pb::Message& message) {
     const pb::UnknownFieldSet& unknown = message.GetReflection()->GetUnknownFields(message);
     for (int i = 0; i < unknown.field_count() && omitted_.size() < kProtobufOmittedMax; ++i) {
       omitted_.push_back(
           fmt::format("field {} of {}", unknown.field(i).number(), message.GetTypeName()));
     }
-    for (int i = 0; dialect_ == JsonDialect::kLegacy && i < unknown.field_count(); ++i) {
-      const pb::Descriptor& type = *message.GetDescriptor();
-      if (type.options().map_entry() || protobuf_json_form(type) != ProtobufJsonForm::kObject) {
-        return no_legacy_form(
-            fmt::format("{} has an unknown field or enum number", type.full_name()));
-      }
-      const auto* field = type.FindFieldByNumber(unknown.field(i).number());
-      if (field != nullptr && field->is_map()) {  // newer versions set the whole entry aside
-        field = field->message_type()->field(1);
-      }
-      if (field != nullptr && field->enum_type() != nullptr) {
-        return no_legacy_form(
-            fmt::format("{} has a number that its enum lacks", field->full_name()));
-      }
-    }
-    return {};
   }
 
   Status print_in_form(const pb::Message& message) {
@@ -241,9 +184,8 @@ class ProtobufPrinter {
   // Also closes the object.
   Status print_members(const pb::Message& message) {
     std::vector<const pb::FieldDescriptor*> fields = protobuf_fields_of(*message.GetDescriptor());
-    std::erase_if(fields, [&](const pb::FieldDescriptor* field) {
-      return !has_member(message, *field, dialect_);
-    });
+    std::erase_if(fields,
+                  [&](const pb::FieldDescriptor* field) { return !has_member(message, *field); });
     const auto rank = [&](const pb::FieldDescriptor* field) {
       return member_rank(message, *field);
     };
@@ -263,20 +205,10 @@ class ProtobufPrinter {
   }
 
   Status print_field(const pb::Message& message, const pb::FieldDescriptor& field) {
-    if (dialect_ == JsonDialect::kLegacy && field.type() == pb::FieldDescriptor::TYPE_GROUP) {
-      return put(field.is_repeated() ? "[]" : "null");
-    }
     if (field.is_map()) {
       return print_map(message, field);
     }
     if (!field.is_repeated()) {
-      if (dialect_ == JsonDialect::kLegacy && has_irregular_default(field) &&
-          !message.GetReflection()->HasField(message, &field)) {
-        return no_legacy_form(
-            fmt::format("{} is unset and its default is null, an enum alias, escaped bytes, the "
-                        "largest float or not finite",
-                        field.full_name()));
-      }
       return print_value({message, field});
     }
     out_ += '[';
@@ -414,8 +346,7 @@ class ProtobufPrinter {
     std::vector<const pb::FieldDescriptor*> set;
     message.GetReflection()->ListFields(message, &set);
     if (set.empty()) {
-      return dialect_ == JsonDialect::kLegacy ? no_legacy_form("a google.protobuf.Value is empty")
-                                              : put("null");
+      return put("null");
     }
     if (set.front() == message.GetDescriptor()->field(1) &&
         !std::isfinite(message.GetReflection()->GetDouble(message, set.front()))) {
@@ -431,15 +362,11 @@ class ProtobufPrinter {
       return put("{}");
     }
     WEIR_TRY_ASSIGN(const auto content, new_any_content(any, url));
-    WEIR_TRY(dialect_ == JsonDialect::kLegacy ? weir::internal::read_protobuf(bytes, *content)
-                                              : read_protobuf_for_json(bytes, *content, omitted_));
+    WEIR_TRY(read_protobuf_for_json(bytes, *content, omitted_));
     out_ += R"({"@type":)";
     WEIR_TRY(print_text(url));
-    if (dialect_ == JsonDialect::kLegacy && bytes.empty()) {
-      return put("}");
-    }
     if (protobuf_json_form(*content->GetDescriptor()) == ProtobufJsonForm::kObject) {
-      WEIR_TRY(note_unknown_fields(*content));
+      note_unknown_fields(*content);
       return print_members(*content);
     }
     out_ += R"(,"value":)";
@@ -478,7 +405,6 @@ class ProtobufPrinter {
 
   std::string& out_;
   std::vector<std::string>& omitted_;
-  JsonDialect dialect_;
   int depth_ = 0;
 };
 
@@ -486,12 +412,7 @@ class ProtobufPrinter {
 
 Status print_protobuf_json(const pb::Message& message, std::string& out,
                            std::vector<std::string>& omitted) {
-  return ProtobufPrinter(out, omitted, JsonDialect::kCurrent).print_message(message);
-}
-
-Status print_legacy_protobuf_json(const pb::Message& message, std::string& out) {
-  std::vector<std::string> omitted;
-  return ProtobufPrinter(out, omitted, JsonDialect::kLegacy).print_message(message);
+  return ProtobufPrinter(out, omitted).print_message(message);
 }
 
 }  // namespace weir::state

@@ -222,7 +222,7 @@ class Files(DebeziumCase):
         self.assertEqual(self.export(*DEBEZIUM), [({"id": 1}, {"day": 5, "sum": "1234.5"})] * 2)
         self.assertEqual(self.stderr.count("schemas.enable"), 1)
 
-    def test_a_directory_of_release_0_3_keeps_its_form(self):
+    def test_a_directory_of_release_0_3_stops_at_a_value_that_is_now_converted(self):
         registry = self.serve({"day": COLUMNS["day"]})
         self.create()
         self.send([("k", None)])
@@ -231,12 +231,14 @@ class Files(DebeziumCase):
             commit = pathlib.Path(self.folder, form, ".weir-export/t/commit.json")
             commit.write_text(json.dumps({name: value for name, value in json.loads(commit.read_text()).items()
                                           if name not in ("last_records", "history")}))
-        for day in (5, 6):
+        for day, code in ((None, 0), (6, 2)):
             self.send([("k", b"\0\0\0\0\3" + avro_fields({"day": day}))])
-            for form, end in (("jsonl", f'{{"day":{day}}}}}\n'), ("csv", f"Z,{day}\n")):
-                self.weir("export", "t", "--to-dir", f"{self.folder}/{form}", "--format", form, *registry)
-                text = max(pathlib.Path(self.folder, form).rglob(f"t-*.{form}")).read_text()
-                self.assertEqual(text[-len(end):], end)
+            for form in ("jsonl", "csv"):
+                folder = pathlib.Path(self.folder, form)
+                before = set(folder.rglob(f"t-*.{form}"))
+                self.weir("export", "t", "--to-dir", str(folder), "--format", form, *registry, code=code)
+                self.assertEqual("export to a new destination" in self.stderr, code != 0, self.stderr)
+                self.assertEqual(len(set(folder.rglob(f"t-*.{form}")) - before), 0 if code else 1)
         self.assertEqual(self.export(*registry)[-1], ("k", {"day": "1970-01-07"}))
 
     def test_an_optional_column_with_a_default_causes_one_warning(self):
@@ -348,7 +350,7 @@ class Postgres(DebeziumCase):
         self.export(*registry)
         self.assertEqual(self.sql("TABLE t"), "1500000|9223372036825200000|-3020399000000|2932897|\\x04d2|0.49")
 
-    def test_a_table_of_release_0_3_keeps_its_forms(self):
+    def test_a_table_of_release_0_3_stops_at_a_value_that_is_now_converted(self):
         decimal_type = {"type": "record", "name": "d", "connect.name": "io.debezium.data.VariableScaleDecimal",
                         "fields": [{"name": "scale", "type": "int"}, {"name": "value", "type": "bytes"}]}
         day = named("int", TIME + "Date")
@@ -362,11 +364,10 @@ class Postgres(DebeziumCase):
         self.export()
         self.as_of_release_0_3()
         self.sql("DELETE FROM t")
-        for _ in range(2):
-            self.send([("k", b"\0\0\0\0\1" + b"".join(map(avro_value, (1, "1", 1, 5, 0, 5, 5, 10**6))))])
-            self.export(*registry)
-            self.assertIn("Rows that release 0.3 wrote", self.stderr)
-        self.assertEqual(self.sql("TABLE t").splitlines(), ['{"scale": 1, "value": "1"}|[5]|5|1970-01-06|00:00:01'] * 2)
+        self.send([("k", b"\0\0\0\0\1" + b"".join(map(avro_value, (1, "1", 1, 5, 0, 5, 5, 10**6))))])
+        self.weir("export", "t", "--to-postgres", "postgres", "--on-error", "skip", *registry, code=2)
+        self.assertIn("export to a new destination", self.stderr)
+        self.assertEqual(self.sql("SELECT count(*) FROM t"), "0")
         self.export(*registry, "--table", "new")
         self.assertEqual(self.sql("SELECT DISTINCT sum, days, note FROM new WHERE day IS NOT NULL"),
                          '"4.9"|["1970-01-06"]|1970-01-06')

@@ -139,6 +139,39 @@ class Files(ExportCase):
             self.assertEqual(self.stderr.count("was renamed"), warnings, self.stderr)
             self.assertEqual(self.stderr.count("both 'a' and 'c'"), warnings)
 
+    def test_an_export_of_release_0_3_stops_only_at_protobuf_whose_json_has_changed(self):
+        # (syntax, what follows the first field, the parts in which the export stops)
+        cases = [(3, "optional string s = 2; enum E { A = 0; } E e = 3; M next = 4;", ()),
+                 (2, "repeated int32 r = 2; map<int32, int32> m = 3; oneof o { int32 x = 4; } optional M n = 5;", ()),
+                 (2, "optional int32 n = 2;", ("key", "value")),
+                 (2, "message N { optional int32 n = 1; } repeated N nested = 2;", ("key", "value")),
+                 (2, "enum E { A = 0; } repeated E e = 2;", ("key", "value")),
+                 (2, "optional group G = 2 { required int32 x = 3; }", ("key", "value")),
+                 (2, "extensions 9; extend M { repeated int32 x = 9; }", ("key", "value")),
+                 (3, "google.protobuf.Struct s = 2;", ("key",))]
+        registry = self.registry({
+            number: ("PROTOBUF", f'syntax = "proto{syntax}"; import "google/protobuf/struct.proto"; '
+                                 f'message M {{ {"required" * (syntax == 2)} int32 id = 1; {fields} }}')
+            for number, (syntax, fields, _) in enumerate(cases, 1)})
+        for number, (_, fields, stops) in enumerate(cases, 1):
+            message = struct.pack(">bi", 0, number) + b"\0\x08\x07"
+            for part, record in (("key", (message, {"n": 1})), ("value", ("k", message))):
+                with self.subTest(fields=fields, part=part):
+                    topic = f"{part}-{number}"
+                    out = pathlib.Path(self.folder, topic)
+                    export = ("export", topic, "--to-dir", str(out), "--schema-registry", registry.url)
+                    self.create(topic=topic)
+                    self.send([("k", {"n": 0})], topic=topic)
+                    self.weir(*export)
+                    commit = out / ".weir-export" / topic / "commit.json"
+                    commit.write_text(json.dumps({name: value for name, value in json.loads(commit.read_text()).items()
+                                                  if name not in ("last_records", "history")}))
+                    self.send([record], topic=topic)
+                    self.weir(*export, code=2 if part in stops else 0)
+                    self.assertEqual("export to a new destination" in self.stderr, part in stops, self.stderr)
+                    lines = sum(len(path.read_text().splitlines()) for path in out.rglob(f"{topic}-*.jsonl"))
+                    self.assertEqual(lines, 1 if part in stops else 2)
+
     def test_a_registry_outage_pauses_and_a_refusal_never_skips(self):
         registry = self.registry({1: ("AVRO", '{"type":"record","name":"r","fields":[{"name":"n","type":"long"}]}')})
         self.create()

@@ -151,26 +151,21 @@ class Tables(PostgresCase):
                           {"blobs": ["\\xff", "\\x61"]}])
         self.assertEqual(len(self.skipped()), len(misfits))
 
-    def test_protobuf_keys_of_release_0_3_find_their_rows(self):
+    def test_a_table_of_release_0_3_gets_no_row_under_a_second_key(self):
         registry = ("--schema-registry", self.registry({1: ("PROTOBUF", """syntax = "proto2"; message K {
-            required int32 id = 1; optional string region = 2; extensions 9; }
-            extend K { optional int32 x = 9; }""")}).url)
-        key = framed(1, 0) + b"\x08"
+            required int32 id = 1; optional string region = 2; }""")}).url)
         self.send([("other", None)])
         self.sql("CREATE TABLE t (_key text PRIMARY KEY, n int)")
         self.export(*UPSERT)
         self.as_of_release_0_3()
-        self.sql("""INSERT INTO t SELECT format('{"id":%s,"region":""}', n), n FROM generate_series(1, 3) n""")
-        for record in ((key + b"\1", {"n": 10}), (key + b"\2", None), (key + b"\3\x48\7", {"n": 30})):
-            self.send([record])
-            self.export(*UPSERT, *registry)
-            self.assertIn("keys keep their form", self.stderr)
-        self.assertEqual(self.rows("TABLE t ORDER BY n"), [('{"id":1,"region":""}', 10), ('{"id":3,"region":""}', 30)])
+        self.sql("""INSERT INTO t VALUES ('{"id":1,"region":""}', 1)""")
+        self.send([(framed(1, 0) + b"\x08\1", {"n": 10})])
+        for arguments in ((), SKIP):
+            self.export(*UPSERT, *registry, *arguments, code=2)
+            self.assertIn("export to a new destination", self.stderr)
+            self.assertEqual(self.rows("TABLE t"), [('{"id":1,"region":""}', 1)])
         self.export(*UPSERT, *registry, "--table", "fresh")
         self.assertEqual(self.rows("SELECT _key FROM fresh WHERE n = 10"), [('{"id":1}',)])
-        self.send([(key + b"\4", key + b"\4")])
-        self.export(*UPSERT, *registry)
-        self.assertIn("unset fields of proto2 values", self.stderr)
 
     def test_an_avro_time_goes_into_a_number_column_in_its_own_unit(self):
         cases = [("timestamp-millis", MARCH_1), ("timestamp-millis", -1), ("timestamp-micros", MARCH_1 * 1000),

@@ -10,56 +10,18 @@
 namespace weir::state::protobuf_versions_test {
 namespace {
 
-std::string legacy_json(const std::string& fields, const std::string& hex) {
+std::string json_of_fields(const std::string& fields, const std::string& hex) {
   google::protobuf::DescriptorPool pool;
   const auto* file =
-      load_protobuf_file(
-          pool,
-          R"(syntax = "proto2"; import "google/protobuf/struct.proto"; message K {)" + fields + "}",
-          {})
-          .value();
+      load_protobuf_file(pool, R"(syntax = "proto2"; message K {)" + fields + "}", {}).value();
   google::protobuf::DynamicMessageFactory factory(&pool);
   const std::unique_ptr<google::protobuf::Message> message(
       factory.GetPrototype(file->message_type(0))->New());
   EXPECT_TRUE(message->ParseFromString(weir::testing::from_hex(hex)));
   std::string json;
-  if (const Status printed = print_legacy_protobuf_json(*message, json); !printed.ok()) {
-    EXPECT_EQ(printed.error().code(), Errc::kUnsupported);
-    return "refused";
-  }
+  std::vector<std::string> omitted;
+  EXPECT_TRUE(print_protobuf_json(*message, json, omitted).ok());
   return json;
-}
-
-TEST(ProtobufVersions, LegacyKeysHaveDefaultsAndEmptyGroups) {
-  EXPECT_EQ(legacy_json("optional int32 n = 1 [default = 7]; optional K k = 2;", ""), R"({"n":7})");
-  EXPECT_EQ(legacy_json("optional group G = 1 { optional int32 x = 2; }", "0b10010c"),
-            R"({"g":null})");
-  EXPECT_EQ(legacy_json("repeated group G = 1 { optional int32 x = 2; }", "0b10010c"),
-            R"({"g":[]})");
-}
-
-TEST(ProtobufVersions, LegacyKeysThatWouldDifferAreRefused) {
-  struct Case {
-    const char* fields;
-    const char* refused;
-    const char* accepted;
-  };
-  for (const auto& [fields, refused, accepted] : std::initializer_list<Case>{
-           {"enum E { A = 0; } optional E e = 1;", "0805", "1005"},
-           {"enum E { A = 0; } repeated E e = 1;", "0a020005", "0800"},
-           {"enum E { A = 0; } map<int32, E> m = 1;", "0a0408011005", "0a0408011000"},
-           {"enum E { option allow_alias = true; A = 0; B = 0; } optional E e = 1 [default = B];",
-            "", "0800"},
-           {"optional float f = 1 [default = inf];", "", "0d0000807f"},
-           {"optional float f = 1 [default = 3.4028235e38];", "", "0dffff7f7f"},
-           {"optional google.protobuf.ListValue l = 1;", "0a020800", "0a00"},
-           {"optional double d = 1 [default = nan];", "", "090000000000000000"},
-           {R"(optional bytes b = 1 [default = "\377"];)", "", "0a01ff"},
-           {"optional google.protobuf.NullValue n = 1;", "", "0800"},
-           {"optional google.protobuf.Value v = 1;", "0a00", "0a020800"}}) {
-    EXPECT_EQ(legacy_json(fields, refused), "refused") << fields;
-    EXPECT_NE(legacy_json(fields, accepted), "refused") << fields;
-  }
 }
 
 // The JSON, and the first omitted field.
@@ -94,9 +56,9 @@ TEST(ProtobufVersions, UnknownFieldsOfMapEntriesAreReported) {
 }
 
 TEST(ProtobufVersions, NumbersKeepTheirDigits) {
-  EXPECT_EQ(legacy_json("repeated float f = 1;", "0dcdcccc3d 0dabaaaa3e 0d01000000"),
+  EXPECT_EQ(json_of_fields("repeated float f = 1;", "0dcdcccc3d 0dabaaaa3e 0d01000000"),
             R"({"f":[0.1,0.333333343,1.40129846e-45]})");
-  EXPECT_EQ(legacy_json("repeated double d = 1;", "09555555555555d53f 090100000000000000"),
+  EXPECT_EQ(json_of_fields("repeated double d = 1;", "09555555555555d53f 090100000000000000"),
             R"({"d":[0.33333333333333331,4.94065645841247e-324]})");
 }
 

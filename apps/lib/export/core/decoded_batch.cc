@@ -43,9 +43,9 @@ DecodedBatch::DecodedBatch(const ExportOptions& options, bool keys_identify_rows
       options_(options),
       keys_identify_rows_(keys_identify_rows) {}
 
-void DecodedBatch::keep_legacy_forms(bool keeps) {
-  keys_.keep_legacy_forms(keeps);
-  values_.keep_legacy_forms(keeps);
+void DecodedBatch::refuse_changed_forms(bool refuses) {
+  keys_.refuse_changed_forms(refuses);
+  values_.refuse_changed_forms(refuses);
 }
 
 void DecodedBatch::use_types(std::optional<ExportTypes> types) {

@@ -22,7 +22,7 @@ class DecodedBatch {
   DecodedBatch(const ExportOptions& options, bool keys_identify_rows);
 
   // See ExportPosition::has_legacy_forms.
-  void keep_legacy_forms(bool keeps);
+  void refuse_changed_forms(bool refuses);
   // The types replace the formats of the options. Requires: the batch is empty.
   void use_types(std::optional<ExportTypes> types);
   // The next records follow this position. Requires: the batch is empty.

@@ -23,7 +23,7 @@ Result<std::optional<ExportPosition>> Delivery::open() {
     count_commit();
   }
   batch_.clear();
-  batch_.keep_legacy_forms(stored_ && stored_->has_legacy_forms);
+  batch_.refuse_changed_forms(stored_ && stored_->has_legacy_forms);
   if (stored_) {
     batch_.load_columns(*stored_);
   }

@@ -7,6 +7,7 @@
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/internal/type_layout.h>
+#include <weir/state/schemas/protobuf_json_changes.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/format.h>
@@ -75,7 +76,6 @@ FieldConverter::FieldConverter(RecordPart part, std::string format, SchemaRegist
   }
   if (registry != nullptr) {
     decoder_.emplace(*registry, part, topic);
-    legacy_keys_ = std::make_unique<internal::LegacyProtobufDecoder>(*registry);
   }
 }
 
@@ -183,15 +183,15 @@ Result<FieldConverter::Converted> FieldConverter::convert_registered(ByteView by
   const bool is_new = entry == schemas_.end();
   if (is_new) {
     WEIR_TRY_ASSIGN(const bool names_units, connect_.names_units(*writer));
-    entry =
-        schemas_
-            .emplace(*writer, CachedSchema{(*writer)->parsed->fields((*writer)->message_indexes),
-                                           names_units})
-            .first;
-    warn_of_proto2_values(*(*writer)->parsed);
+    CachedSchema cached{
+        (*writer)->parsed->fields((*writer)->message_indexes), names_units,
+        format == SchemaFormat::kProtobuf && internal::has_protobuf_json_changed(**writer, part_)};
+    entry = schemas_.emplace(*writer, std::move(cached)).first;
   }
-  if (keeps_legacy_forms_ && part_ == RecordPart::kKey && format == SchemaFormat::kProtobuf) {
-    WEIR_TRY(spell_as_legacy_key(bytes, headers));
+  if (refuses_changed_forms_ && entry->second.has_changed_json) {
+    return changed_form(
+        "the JSON of its Protobuf schema has changed for optional fields, enums, groups and "
+        "extensions of proto2, and for Any and Value");
   }
   Converted plain{{arena.keep(json_), entry->second.fields}, format};
   if (is_new && part_ == RecordPart::kValue && format == SchemaFormat::kProtobuf) {
@@ -201,7 +201,17 @@ Result<FieldConverter::Converted> FieldConverter::convert_registered(ByteView by
     return plain;
   }
   Result<Converted> converted = convert_connect(json_, *writer, arena);
-  if (keeps_legacy_forms_ || (part_ == RecordPart::kKey && plain.form.schema.empty())) {
+  if (refuses_changed_forms_) {
+    if (!converted.ok() && converted.error().code() != Errc::kInvalidRecord) {
+      return converted;
+    }
+    if (!converted.ok() || converted->form.json != plain.form.json) {
+      return changed_form(
+          "the fields that have a connect.name in its Avro schema are now converted");
+    }
+    return plain;
+  }
+  if (part_ == RecordPart::kKey && plain.form.schema.empty()) {
     plain.other = converted.ok() ? converted->form : Form();
     plain.is_other_converted = true;
     return plain;
@@ -212,32 +222,11 @@ Result<FieldConverter::Converted> FieldConverter::convert_registered(ByteView by
   return converted;
 }
 
-Status FieldConverter::spell_as_legacy_key(ByteView bytes, HeadersView headers) {
-  Result<std::string> legacy = legacy_keys_->key_to_json(bytes, headers);
-  if (!legacy.ok()) {
-    // No row has a key that release 0.3 could not convert.
-    return legacy.error().code() == Errc::kCorrupt ? Status() : legacy.error();
-  }
-  if (*legacy != json_ && !std::exchange(warned_of_proto2_, true)) {
-    WEIR_WARN(
-        "release 0.3 began this export, so its Protobuf keys keep their form, with defaults for "
-        "unset fields and without groups and extensions. If keys differ only in those, export to "
-        "a new destination");
-  }
-  json_ = *std::move(legacy);
-  return {};
-}
-
-void FieldConverter::warn_of_proto2_values(const ParsedSchema& schema) {
-  if (keeps_legacy_forms_ && part_ == RecordPart::kValue &&
-      schema.format() == SchemaFormat::kProtobuf &&
-      schema.text().find("proto3") == std::string::npos &&
-      !std::exchange(warned_of_proto2_, true)) {
-    WEIR_WARN(
-        "release 0.3 began this export, and wrote defaults for the unset fields of proto2 values. "
-        "They are now absent, and groups and extensions are included; to have one form, export to "
-        "a new destination");
-  }
+Error FieldConverter::changed_form(std::string_view cause) const {
+  return Error(Errc::kInvalidConfig,
+               fmt::format("release 0.3 began this export, and the next {} would be written in "
+                           "another form than the earlier ones: {}; export to a new destination",
+                           part_ == RecordPart::kKey ? "key" : "value", cause));
 }
 
 Result<FieldConverter::Converted> FieldConverter::convert_connect(

@@ -4,7 +4,6 @@
 
 #include <weir/export/destination.h>
 #include <weir/state/schemas/connect_decoder.h>
-#include <weir/state/schemas/legacy_protobuf_decoder.h>
 
 #include <map>
 #include <memory>
@@ -42,8 +41,9 @@ class FieldConverter {
                  std::string_view topic);
 
   // See ExportPosition::has_legacy_forms.
-  void keep_legacy_forms(bool keeps) { keeps_legacy_forms_ = keeps; }
-  // The text is a view of `bytes` or of `arena`. Errors: kInvalidRecord; those of the registry.
+  void refuse_changed_forms(bool refuses) { refuses_changed_forms_ = refuses; }
+  // The text is a view of `bytes` or of `arena`. Errors: kInvalidRecord; kInvalidConfig for a changed
+  // form that is refused; those of the registry.
   Result<Converted> convert(ByteView bytes, HeadersView headers, TextArena& arena);
   // Adds the part, the format and the remedy to the reason why a field cannot be read.
   Error unreadable(std::string_view reason) const;
@@ -67,14 +67,14 @@ class FieldConverter {
   struct CachedSchema {
     std::vector<SchemaField> fields;
     bool names_units = false;
+    bool has_changed_json = false;  // see has_protobuf_json_changed()
   };
 
   Status append_string(ByteView bytes);
   Status append_by_layout(ByteView bytes);
   Status append_window(ByteView bytes);
   Result<Converted> convert_registered(ByteView bytes, HeadersView headers, TextArena& arena);
-  Status spell_as_legacy_key(ByteView bytes, HeadersView headers);
-  void warn_of_proto2_values(const ParsedSchema& schema);
+  Error changed_form(std::string_view cause) const;
   Result<Converted> convert_connect(std::string_view json,
                                     const std::shared_ptr<const WriterSchema>& writer,
                                     TextArena& arena);
@@ -88,9 +88,7 @@ class FieldConverter {
   // The keys keep the schemas alive, so that their addresses stay unique.
   std::map<std::shared_ptr<const WriterSchema>, CachedSchema> schemas_;
   internal::ConnectDecoder connect_;
-  std::unique_ptr<internal::LegacyProtobufDecoder> legacy_keys_;
-  bool keeps_legacy_forms_ = false;
-  bool warned_of_proto2_ = false;
+  bool refuses_changed_forms_ = false;
   bool warned_of_no_schema_ = false;
   internal::ChangeNotes event_;
   std::string row_;

@@ -241,7 +241,7 @@ Cell RowMapper::cell_of(std::size_t column, const ExportField& field, const Expo
     case ColumnKind::kInterval:
     case ColumnKind::kLocalTime:
     case ColumnKind::kTime:
-      return time_cell(column, member.value, source.converted().member.value);
+      return time_cell(column, source.converted().member.value);
     case ColumnKind::kArray:
       return {&source.converted().member.value,
               field.schema_format == SchemaFormat::kAvro ? CellForm::kHexObject : CellForm::kText};
@@ -250,8 +250,7 @@ Cell RowMapper::cell_of(std::size_t column, const ExportField& field, const Expo
   }
 }
 
-Cell RowMapper::time_cell(std::size_t column, const ExportValue& value,
-                          const ExportValue& converted) {
+Cell RowMapper::time_cell(std::size_t column, const ExportValue& converted) {
   if (has_warned_of_unit_[column]) {
     return {&converted};
   }
@@ -265,12 +264,6 @@ Cell RowMapper::time_cell(std::size_t column, const ExportValue& value,
         "since 1970. If they have another unit, its times are wrong; send ISO 8601, name the "
         "unit in a schema, or use a bigint column",
         json_string(target.name), converted.text);
-  } else if (!has_date && value.kind != converted.kind) {
-    has_warned_of_unit_[column] = true;
-    WEIR_WARN(
-        "column {} gets its numbers in the unit that their schema names. Rows that release 0.3 "
-        "wrote have them as seconds or HHMMSS; to correct those, export to a new table",
-        json_string(target.name));
   }
   return {&converted};
 }

@@ -43,7 +43,7 @@ class RowMapper {
   std::vector<NewColumn> metadata_columns(const ExportRecord& record) const;
   // `member` is an element of `field.members`.
   Cell cell_of(std::size_t column, const ExportField& field, const ExportMember& member);
-  Cell time_cell(std::size_t column, const ExportValue& value, const ExportValue& converted);
+  Cell time_cell(std::size_t column, const ExportValue& converted);
   void bind_metadata(const ExportRecord& record);
   Result<bool> bind_members(const ExportField& value);
   Cell key_cell(std::size_t column, const ExportField& key);

@@ -41,7 +41,8 @@ struct ExportPosition {
   std::vector<Partition> partitions;  ///< The progress of each partition.
   /// The topic's `weir.restored.ms` when the position was last checked, if it is known.
   std::optional<std::int64_t> history = {};
-  /// Whether release 0.3 began the export, which therefore keeps the forms of its keys and values.
+  /// Whether release 0.3 began the export, which therefore stops at a key or value whose form has
+  /// changed since.
   bool has_legacy_forms = false;
   /// The partition count before the topic grew, while an added partition waits for earlier records
   /// of its keys; otherwise 0.
