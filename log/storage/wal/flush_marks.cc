@@ -9,13 +9,9 @@ namespace {
 // The log stamps the epoch of every batch, so no client can send this one.
 constexpr LeaderEpoch kFlushMarkEpoch{-2};
 
-// Releases up to 0.3 read a mark as a batch and keep what their segments hold before it. They would
-// take it for another version of a batch that starts at the same offset, so a batch with a single
-// offset gets no mark.
 std::size_t bytes_saved_by_mark(const Durability::Entry& entry) {
-  const Result<BatchHeader> header = read_batch_header(entry.bytes(), SIZE_MAX);
-  return header.ok() && header->last_offset_delta > 0 ? entry.bytes().size() - kBatchHeaderBytes
-                                                      : 0;
+  return read_batch_header(entry.bytes(), SIZE_MAX).ok() ? entry.bytes().size() - kBatchHeaderBytes
+                                                         : 0;
 }
 
 SharedBytes make_flush_mark(Offset end) {

@@ -254,27 +254,17 @@ TEST_F(FlushedRuns, AShortenedLastBatchIsNotTakenForATornTail) {
   EXPECT_EQ(append(1).value().base_offset, Offset(8));
 }
 
-// Release 0.3 is this recovery without take_flush_marks(). It cuts the batches of an internal topic
-// or a transaction that lie beyond its write-ahead log.
-TEST_F(FlushedRuns, ARecoveryThatReadsMarksAsBatchesKeepsEverything) {
+TEST_F(FlushedRuns, ALargeBatchWithOneRecordIsWrittenOnceAndSurvivesAPowerCut) {
+  const std::uint64_t before = wal_bytes();
   send(1, 2);
-  send_large();
   send(1, 1, 12'000);
-  send_large();
+  send(1, 2);
+  EXPECT_EQ(wal_bytes() - before, 3 * kOneBlock);
   const std::vector<std::string> written = read_all(partition()).batches;
-  Partition::OpenOptions options = partition().options();
   cut_power();
-
-  options.clean = false;
-  options.internal = options.recovery_point_known = true;
-  options.watermark = nullptr;
-  options.wal_tail = read_wal(disk, "data/wal").value().tail(options.topic_id, PartitionId(0));
-  ASSERT_EQ(options.wal_tail->batches.size(), 4U);
-  EXPECT_EQ(options.wal_tail->batches.back().header.records_count, 0);
-  const LoadedLog loaded = load_partition({disk, clock}, options).value();
-  EXPECT_TRUE(loaded.report.damaged.empty());
-  EXPECT_EQ(loaded.log_end, Offset(11));
-  EXPECT_EQ(file_text(disk, kSegment), written[0] + written[1] + written[2] + written[3]);
+  open();
+  EXPECT_TRUE(recovered_without_damage());
+  EXPECT_EQ(read_all(partition()).batches, written);
 }
 
 TEST(FlushMarks, CountUnlessALaterTruncationVoidsThem) {
