@@ -14,25 +14,13 @@ namespace weir::internal {
 
 namespace {
 
-// Added to a checksum. Version 0.3, which would ignore such a map, then refuses it.
+// Added to the checksum of a map that was written for a lower offset.
 constexpr std::int64_t kEarlierMap = std::int64_t{1} << 32;
 // The last map is a few records from the end, but for aborted transactions.
 constexpr std::int64_t kLookBack = 64;
 constexpr std::int64_t kLookBackGrowth = 32;
 
-// Version 0.6 would shorten such a map at its first commit, and so forget finished records. Its
-// checksum is therefore inverted, which that version refuses.
-bool exceeds_version_0_6(const std::string& bytes) {
-  constexpr std::size_t kRecordsMax = 8'192;
-  constexpr std::size_t kSessionsMax = 512;
-  constexpr std::size_t kBytesMax = 256U << 10U;
-  if (bytes.size() <= kRecordsMax / 8 || bytes.size() > kBytesMax) {
-    return bytes.size() > kBytesMax;
-  }
-  const Result<LaneMap> map = decode_lane_map(bytes);
-  return map.ok() && (map->unfinished.size() > kRecordsMax || map->heads.size() > kSessionsMax);
-}
-
+// Version 0.7 inverted the checksum of a large map.
 bool has_checksum(const std::string& map, std::int64_t stored) {
   const std::uint32_t checksum = crc32c(map);
   return stored % kEarlierMap == checksum || stored % kEarlierMap == ~checksum;
@@ -67,8 +55,7 @@ std::string lane_map_topic_of(const std::string& group, const std::string& topic
 std::string take_lane_map(CommitMetadata& metadata) {
   std::string map = std::exchange(metadata.lane_map, {});
   if (!map.empty()) {
-    metadata.processors[kLaneMapChecksumEntry] =
-        exceeds_version_0_6(map) ? ~crc32c(map) : crc32c(map);
+    metadata.processors[kLaneMapChecksumEntry] = crc32c(map);
   }
   return map;
 }

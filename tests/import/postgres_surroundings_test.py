@@ -94,9 +94,16 @@ class Positions(ImportCase):
         self.sql("INSERT INTO idle7 VALUES (1); TRUNCATE t")
         self.assertEqual(self.assert_imports(table="idle7"), "")
         self.assertEqual((len(self.events()), self.rows()), (5 + 6 + 8, []))
-        head, position = map(json.loads, self.records("shop.imported")[-1]["value"].split("\n"))
-        self.assertEqual([head["topics"][f"shop.{topic}"][2] for topic in ("imported", "public.t")], [0, 19])
-        self.assertEqual(len(position["tables"]), 41)
+        records = self.records("shop.imported")
+        head, position = [record for record in records if record["key"] == "shop"][-1]["value"].split("\n")
+        counts = {topic: origin[2] for topic, origin in json.loads(head)["topics"].items()}
+        if records[-1]["key"] == "shop/amendment":
+            head, start = records[-1]["value"].split("\n")
+            amendment = json.loads(head)
+            counts |= amendment["records"]
+            position = start + position[len(position) - amendment["keeps"]:]
+        self.assertEqual([counts[f"shop.{topic}"] for topic in ("imported", "public.t")], [0, 19])
+        self.assertEqual(len(json.loads(position)["tables"]), 41)
 
 
 class Releases(ImportCase):

@@ -7,6 +7,7 @@
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/lane_map.h>
 #include <weir/runtime/memory_budget.h>
+#include <weir/runtime/testing/memory_backend.h>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -196,24 +197,35 @@ TEST(TenantBacklog, ThatRetentionDeletesIsReportedAndTheRestHandledInOrder) {
   }
 }
 
-// That version compares the plain checksum, and keeps at most 8,192 records or 512 sessions.
-TEST(TenantBacklog, HasALaneMapThatVersion06RefusesIfItWouldShortenIt) {
-  const auto is_accepted = [](LaneMap::Form form, std::int64_t count) {
-    LaneMap map{.base = Offset(0), .last = Offset(count)};
-    map.form = form;
-    for (std::int64_t i = 0; i < count; ++i) {
-      map.unfinished.emplace_back(i);
-      map.heads.push_back({static_cast<std::uint64_t>(i), Offset(i)});
-    }
-    CommitMetadata metadata;
-    metadata.lane_map = encode_lane_map({&map, 1}, internal::kLaneMapBytesMax);
-    const std::uint32_t checksum = crc32c(internal::take_lane_map(metadata));
-    return metadata.processors.at(internal::kLaneMapChecksumEntry) == checksum;
+TEST(TenantBacklog, HasALaneMapThatIsFoundByItsChecksumOrTheInvertedOneOfVersion07) {
+  LaneMap map{.base = Offset(0), .last = Offset(9'000)};
+  map.form = LaneMap::Form::kOffsets;
+  for (std::int64_t i = 0; i < 9'000; ++i) {
+    map.unfinished.emplace_back(i);
+  }
+  CommitMetadata metadata;
+  metadata.lane_map = encode_lane_map({&map, 1}, internal::kLaneMapBytesMax);
+  const std::string bytes = internal::take_lane_map(metadata);
+  const std::uint32_t checksum = crc32c(bytes);
+  EXPECT_EQ(metadata.processors.at(internal::kLaneMapChecksumEntry), std::int64_t{checksum});
+
+  testing::MemoryBackend log(system_clock());
+  const std::string topic = internal::lane_map_topic_of("g", "in");
+  ASSERT_TRUE(log.admin().create_topic({topic, 1, {}}).ok());
+  const std::unique_ptr<RecordSink> sink = log.make_sink({}).value();
+  const RecordRef record{.key = internal::kLaneMapKey, .value = ByteView(bytes), .headers = {}};
+  ASSERT_TRUE(sink->send(sink->open_topic(topic)->handle, PartitionId(0), {&record, 1}).ok());
+  ASSERT_TRUE(sink->flush().ok());
+  const auto map_with = [&](std::uint32_t stored) -> std::string {
+    metadata.processors[internal::kLaneMapChecksumEntry] = stored;
+    CommittedOffset committed{Offset(0), kNoLeaderEpoch, encode_commit_metadata(metadata)};
+    return internal::put_lane_map_back(log, "g", {"in", PartitionId(0)}, committed).ok()
+               ? decode_commit_metadata(committed.metadata).value().lane_map
+               : "refused";
   };
-  EXPECT_TRUE(is_accepted(LaneMap::Form::kOffsets, 8'192));
-  EXPECT_FALSE(is_accepted(LaneMap::Form::kOffsets, 8'193));
-  EXPECT_TRUE(is_accepted(LaneMap::Form::kSessions, 512));
-  EXPECT_FALSE(is_accepted(LaneMap::Form::kSessions, 513));
+  EXPECT_EQ(map_with(checksum), bytes);
+  EXPECT_EQ(map_with(~checksum), bytes);
+  EXPECT_EQ(map_with(checksum + 1), "refused");
 }
 
 // The second run has no limit, and must still know what the first one has finished.

@@ -198,7 +198,6 @@ class ImportRun {
       reporter_.report(progress_.is_paused ? State::kPaused : State::kRunning, outage_cause_);
       report_progress();
     }
-    writer_->finish().ignore("the amended position is valid too");
     if (progress_.is_complete) {
       WEIR_TRY(source_.check_complete());
       gate_.close();

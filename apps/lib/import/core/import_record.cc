@@ -7,7 +7,7 @@ namespace weir::importing {
 namespace {
 
 constexpr int kImportRecordVersion = 1;
-// As the number of records of the position's own topic, which is otherwise 0.
+// Version 0.7 stored it as the number of records of the position's own topic, which is otherwise 0.
 constexpr std::int64_t kAmendable = INT64_MAX;
 
 // It compares blocks, because a large position has an end that rarely changes.
@@ -93,12 +93,6 @@ std::string ImportRecord::encode() const {
                         topic.history ? std::to_string(*topic.history) : "null", topic.records);
   }
   return text + "}}\n" + position;
-}
-
-std::string ImportRecord::encode_amendable(const std::string& name) const {
-  ImportRecord marked = *this;
-  marked.topics[place_of(name).topic].records = kAmendable;
-  return marked.encode();
 }
 
 std::string ImportRecord::encode_amendment(

@@ -35,9 +35,6 @@ struct ImportRecord {
   static Result<std::optional<ImportRecord>> load(Backend& log, const std::string& name,
                                                   OpenTransactions open);
   std::string encode() const;
-  // The same for a record that amendments may follow. Version 0.6, which would ignore them, refuses
-  // to continue from it.
-  std::string encode_amendable(const std::string& name) const;
   // What turns this record into one with this position and these numbers of records.
   std::string encode_amendment(std::string_view later_position,
                                const std::map<std::string, std::int64_t>& records) const;

@@ -245,24 +245,18 @@ Result<bool> TopicWriter::forget_if_deleted(const std::string& topic) {
 
 Status TopicWriter::store(const std::string& position) {
   if (amendments_left_ > 0) {
-    WEIR_ASSERT(amended_position_.has_value() && record_.position.size() > kWholeRecordBytesMax);
+    WEIR_ASSERT(record_.position.size() > kWholeRecordBytesMax);
     const std::string amendment = record_.encode_amendment(position, amended_records_);
     if (amendment.size() < std::min(amendments_left_, record_.position.size())) {
       amendments_left_ -= amendment.size();
-      amended_position_ = position;
       return writer_->amend(amendment);
     }
   }
   record_.position = position;
   amended_records_.clear();
-  amended_position_.reset();
-  amendments_left_ = 0;
-  if (position.size() <= kWholeRecordBytesMax) {
-    return writer_->commit(record_.encode());
-  }
-  amended_position_ = position;
-  amendments_left_ = kAmendmentBytesPerRecordByte * position.size();
-  return writer_->commit(record_.encode_amendable(options_.name));
+  amendments_left_ =
+      position.size() > kWholeRecordBytesMax ? kAmendmentBytesPerRecordByte * position.size() : 0;
+  return writer_->commit(record_.encode());
 }
 
 Result<std::uint64_t> TopicWriter::commit(const std::string& position) {
@@ -282,15 +276,6 @@ Result<std::uint64_t> TopicWriter::commit(const std::string& position) {
                                    ImportRecord::place_of(options_.name).topic));
   }
   return std::exchange(uncommitted_, 0);
-}
-
-Status TopicWriter::finish() {
-  if (!amended_position_ || uncommitted_ > 0) {
-    return {};
-  }
-  record_.position = *std::exchange(amended_position_, std::nullopt);
-  amendments_left_ = 0;
-  return writer_->commit(record_.encode());
 }
 
 Status TopicWriter::check_topics() {

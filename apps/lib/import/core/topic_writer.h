@@ -41,8 +41,6 @@ class TopicWriter final : public ImportWriter {
   }
   // Returns the number of records.
   Result<std::uint64_t> commit(const std::string& position);
-  // Stores the last position without an amendment, unless records were written after it.
-  Status finish();
   // Errors: kOffsetOutOfRange if an open topic was recreated or restored.
   Status check_topics();
   // Replaces an error that the transaction's timeout has caused.
@@ -73,7 +71,6 @@ class TopicWriter final : public ImportWriter {
   // A large record_ is followed by amendments, until they have had this many bytes or the topics
   // have changed.
   std::size_t amendments_left_ = 0;
-  std::optional<std::string> amended_position_;
   std::map<std::string, std::int64_t> amended_records_;  // of the topics that were written since
   MonotonicTime began_at_{};                             // of the first uncommitted record
 };

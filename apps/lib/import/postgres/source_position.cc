@@ -14,7 +14,7 @@ namespace {
 using nlohmann::json;
 
 constexpr int kSourcePositionVersion = 1;
-// Only while it has work that 0.5 would forget, so that instances can be upgraded one by one.
+// Versions 0.6 and 0.7 wrote it during a repair. The members are the same.
 constexpr int kRepairingPositionVersion = 2;
 constexpr FactsDigest TableDigest::* kDigestLists[] = {
     &TableDigest::membership, &TableDigest::columns, &TableDigest::column_versions,
@@ -181,11 +181,6 @@ bool PositionEncoder::update(const std::string& topic, const TablePosition& tabl
   }
   joined_.erase(joined_.find(member), member.size()).insert(0, now);
   member = std::move(now);
-  if (table.prune_part || !table.lacking.empty()) {
-    repairing_.insert(topic);
-  } else {
-    repairing_.erase(topic);
-  }
   return true;
 }
 
@@ -208,9 +203,9 @@ std::string PositionEncoder::encode(const SourcePosition& position) const {
   std::string text = fmt::format(
       R"({{"postgres":{},"slot":{},"system":{},"timeline":{},"lsn":{},"commit":[{},{}],)"
       R"("horizon":{},"tables":{{)",
-      repairing_.empty() ? kSourcePositionVersion : kRepairingPositionVersion,
-      json_string(position.slot), json_string(position.system_id), position.timeline, position.lsn,
-      position.last_commit.lsn, position.last_commit.time, position.horizon);
+      kSourcePositionVersion, json_string(position.slot), json_string(position.system_id),
+      position.timeline, position.lsn, position.last_commit.lsn, position.last_commit.time,
+      position.horizon);
   text.reserve(text.size() + tables.size() + 2);
   text.append(tables).append("}}");
   return text;

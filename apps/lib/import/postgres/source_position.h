@@ -150,7 +150,6 @@ class PositionEncoder {
  private:
   std::map<std::string, std::string> members_;  // of the JSON object, by topic; each after a comma
   std::string joined_;
-  std::set<std::string> repairing_;  // topics with work that 0.5 would forget
 };
 
 }  // namespace weir::importing
