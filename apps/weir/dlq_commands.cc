@@ -199,7 +199,7 @@ void report_unfinished(LogHandle& log, const CommonOptions& common,
     if (is_running && !is_finished()) {
       say_redrive_warning(fmt::format(
           "group {0} has not finished the records in topic {1} yet; see `weir group describe {0}`. "
-          "It needs version 0.6 or later and permission to read that topic",
+          "It needs permission to read that topic",
           one.group, one.topic));
     } else if (!is_running && !common.quiet) {
       say("{}: the records wait in topic {} until group {} starts\n", kProgram, one.topic,

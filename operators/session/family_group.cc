@@ -256,9 +256,8 @@ Result<bool> FamilyGroup::is_input_released(const Input& input) {
   }
   for (const GroupMemberDescription& member : group.members) {
     if (std::ranges::count(member.partitions, input.name, &TopicPartition::topic) > 0) {
-      obstacle_ = fmt::format(
-          "member {} still has partitions of {} instead of {}; stop it if it runs an older version",
-          member.member_id, input.name, input.families_topic);
+      obstacle_ = fmt::format("member {} still has partitions of {} instead of {}",
+                              member.member_id, input.name, input.families_topic);
       return false;
     }
   }

@@ -1,7 +1,6 @@
 #include "operators/session/redrive_routes.h"
 
 #include "operators/commit/redrive_topic.h"
-#include "operators/session/dead_letter_headers.h"
 #include "operators/upgrade/plan_comparison.h"
 #include "operators/upgrade/plan_registry.h"
 
@@ -16,12 +15,9 @@
 namespace weir::internal {
 namespace {
 
-bool writer_reads_redrives(const StoredDeadLetter& letter) {
-  if (is_of_export(letter)) {
-    const auto accepts = letter.record.headers.last("__weir.dlq.redrivable");
-    return accepts.value_or(NullableBytes()).view_or_empty() == "true";
-  }
-  return letter.is_from_pipeline || letter.record.headers.last(kLetterVersion).has_value();
+bool export_accepts_redrives(const StoredDeadLetter& letter) {
+  const auto accepts = letter.record.headers.last("__weir.dlq.redrivable");
+  return accepts.value_or(NullableBytes()).view_or_empty() == "true";
 }
 
 // A topic from which tasks of `application` read what the application has written itself.
@@ -65,8 +61,8 @@ Result<RedriveRoutes::Route> RedriveRoutes::choose(const StoredDeadLetter& lette
   }
   if (group.empty()) {
     route.warning = fmt::format(
-        "records that name no group, such as those of an export or a pipeline before version "
-        "0.6, are copied to topic {}: its other consumers and later replays also read the copies",
+        "records that name no group are copied to topic {}: its other consumers and later replays "
+        "also read the copies",
         source);
     return route;
   }
@@ -89,7 +85,7 @@ Result<RedriveRoutes::Route> RedriveRoutes::choose(const StoredDeadLetter& lette
   }
   // An export has its offsets in its destination.
   if (is_of_export(letter)) {
-    if (!writer_reads_redrives(letter)) {
+    if (!export_accepts_redrives(letter)) {
       route.obstacle = fmt::format(
           "the destination of its export does not accept redrives; copy it to {} with --to-source",
           source);
@@ -102,19 +98,13 @@ Result<RedriveRoutes::Route> RedriveRoutes::choose(const StoredDeadLetter& lette
         "group {} has no committed offset for topic {}, so nobody would read it; start the group, "
         "or copy the record to that topic with --to-source",
         group, source);
-  } else if (!writer_reads_redrives(letter)) {
-    route.warning = fmt::format(
-        "group {} wrote records with a version before 0.6, which does not read topic {}: they wait "
-        "there until the group is upgraded. For a group that stays on that version, use "
-        "--to-source",
-        group, route.topic);
   }
   return route;
 }
 
 Result<RedriveRoutes::Route> RedriveRoutes::route_of(const StoredDeadLetter& letter) {
   const std::tuple key(std::string(letter.group), letter.source->topic,
-                       writer_reads_redrives(letter));
+                       export_accepts_redrives(letter));
   if (!routes_.contains(key)) {
     WEIR_TRY_ASSIGN(Route route, choose(letter));
     routes_.emplace(key, std::move(route));

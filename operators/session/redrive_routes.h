@@ -47,7 +47,7 @@ class RedriveRoutes {
   Backend& log_;
   RedriveTarget target_;
   OnWarning on_warning_;
-  // By group, source, and whether the writer of the record reads redrive topics.
+  // By group, source, and whether the record is of an export that accepts redrives.
   std::map<std::tuple<std::string, std::string, bool>, Route> routes_;
   std::map<std::string, RedriveDestination> destinations_;  // by topic
   std::set<std::string> warnings_;

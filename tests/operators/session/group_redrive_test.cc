@@ -300,11 +300,11 @@ TEST_P(GroupRedrive, DoesNotRepeatARecordThatSucceededAfterACrash) {
   }
 }
 
-TEST_P(GroupRedrive, WarnsOfAGroupThatMayRunAnEarlierVersion) {
+TEST_P(GroupRedrive, SendsARecordWithoutAVersionToItsGroup) {
   lose_b();
   write_letter_of_0_5("bots");
   EXPECT_EQ(redrive().redriven, 2U);
-  EXPECT_THAT(notes, ElementsAre(HasSubstr("until the group is upgraded")));
+  EXPECT_THAT(notes, ::testing::IsEmpty());
   run();
   EXPECT_THAT(handled, ::testing::UnorderedElementsAre("b", "x"));
 }
