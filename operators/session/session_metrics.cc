@@ -94,22 +94,14 @@ class Collector {
   }
 
   void depths(const LaneDepths& depths) {
-    const auto sample = [&](std::string_view what, const std::string& labels, std::uint64_t value) {
-      samples_.push_back({fmt::format("weir_lane_queue_depth_{}", what), labels,
-                          static_cast<double>(value), MetricKind::kHistogram,
-                          "Deprecated: a snapshot, unfit for rate(). Use weir_lanes_by_depth."});
-    };
     std::uint64_t lanes = 0;
     for (std::size_t i = 0; i < depths.lanes.size(); ++i) {
       lanes += depths.lanes[i];
       const std::string bound =
           i < LaneDepths::kBounds.size() ? std::to_string(LaneDepths::kBounds[i]) : "+Inf";
-      sample("bucket", group_ + "," + metric_labels({{"le", bound}}), lanes);
       gauge("weir_lanes_by_depth", group_ + "," + metric_labels({{"depth_max", bound}}), lanes,
             "Busy sessions with at most depth_max unfinished records.");
     }
-    sample("count", group_, lanes);
-    sample("sum", group_, depths.records);
     gauge("weir_lane_queued_records", group_, depths.records,
           "Unfinished records of the sessions in weir_lanes_by_depth.");
   }

@@ -5,7 +5,7 @@
 namespace weir::lane_depth_metrics_test {
 namespace {
 
-TEST(LaneDepthMetrics, ExportsGaugesAndKeepsTheHistogram) {
+TEST(LaneDepthMetrics, ExportsGauges) {
   SessionStatus status;
   status.group = "g";
   for (const std::uint32_t depth : {1U, 4U, 5U, 900U}) {
@@ -18,8 +18,7 @@ TEST(LaneDepthMetrics, ExportsGaugesAndKeepsTheHistogram) {
        {"# TYPE weir_lanes_by_depth gauge", R"(weir_lanes_by_depth{group="g",depth_max="2"} 1)",
         R"(weir_lanes_by_depth{group="g",depth_max="5"} 3)",
         R"(weir_lanes_by_depth{group="g",depth_max="+Inf"} 4)",
-        R"(weir_lane_queued_records{group="g"} 910)",
-        R"(weir_lane_queue_depth_bucket{group="g",le="5"} 3)"}) {
+        R"(weir_lane_queued_records{group="g"} 910)"}) {
     EXPECT_THAT(prometheus_text(samples), ::testing::HasSubstr(line + "\n"));
   }
 }

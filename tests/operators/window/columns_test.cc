@@ -61,15 +61,12 @@ std::string error_of(const RowColumns& columns, const std::vector<double>& value
 }
 
 TEST(Columns, RefuseToChangeAValueAndNameItsKey) {
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-  const auto narrow = RowColumns().sum(&Row::real, &itself).sum(&Row::whole, &itself);
-#pragma GCC diagnostic pop
-  EXPECT_EQ(row_of(narrow, {2, -5}).value().whole, -3);
-  EXPECT_THAT(error_of(narrow, {0.75}),
+  const auto as_unsigned = [](double value) { return static_cast<std::uint32_t>(value); };
+  const auto narrow = RowColumns().sum(&Row::real, &itself).sum(&Row::whole, as_unsigned);
+  EXPECT_EQ(row_of(narrow, {2, 5}).value().whole, 7);
+  EXPECT_THAT(error_of(narrow, {2147483648.0}),
               HasSubstr("store 'rows', key 42: the member of column 2 (sum) cannot hold the value "
-                        "0.75"));
-  EXPECT_THAT(error_of(narrow, {2147483648.0}), HasSubstr("cannot hold the value 2147483648"));
+                        "2147483648"));
   EXPECT_THAT(error_of(narrow, {1.5e9, 1.5e9}), HasSubstr("key 42: column 2 (sum) overflows"));
   EXPECT_THAT(error_of(RowColumns().sum(&Row::real, &itself), {1e308, 1e308}),
               HasSubstr("key 42: column 1 (sum) overflows"));

@@ -83,7 +83,7 @@ class Columns {
 
   ///@{
   /// Adds the sum, the minimum or the maximum of the results of `value_of`. The sum of no values is
-  /// zero, unless its member is optional.
+  /// zero, unless its member is optional. An integer member must be as wide as the values.
   template <class Member, internal::Projection<V> F>
   [[nodiscard]] Columns sum(Member member, F value_of) const {
     return add_sum(member, std::move(value_of));
@@ -94,28 +94,6 @@ class Columns {
   }
   template <class Member, internal::Projection<V> F>
   [[nodiscard]] Columns max(Member member, F value_of) const {
-    return add_extreme("max", member, std::move(value_of), kIsGreater);
-  }
-  ///@}
-
-  ///@{
-  /// The same for an integer member that is narrower than the values.
-  template <class Member, internal::Projection<V> F>
-    requires internal::NarrowingColumn<Member, F, V>
-  [[nodiscard, deprecated("the member cannot hold every value: give it the type of the values")]]
-  Columns sum(Member member, F value_of) const {
-    return add_sum(member, std::move(value_of));
-  }
-  template <class Member, internal::Projection<V> F>
-    requires internal::NarrowingColumn<Member, F, V>
-  [[nodiscard, deprecated("the member cannot hold every value: give it the type of the values")]]
-  Columns min(Member member, F value_of) const {
-    return add_extreme("min", member, std::move(value_of), std::less<>());
-  }
-  template <class Member, internal::Projection<V> F>
-    requires internal::NarrowingColumn<Member, F, V>
-  [[nodiscard, deprecated("the member cannot hold every value: give it the type of the values")]]
-  Columns max(Member member, F value_of) const {
     return add_extreme("max", member, std::move(value_of), kIsGreater);
   }
   ///@}
@@ -399,6 +377,8 @@ class Columns {
   template <class Member, class F, class Check, class Merge>
   Columns fold(std::string_view name, Member member, F value_of, Check check, Merge merge) const {
     static_assert(std::is_member_object_pointer_v<Member>, "name the column as &Row::member");
+    static_assert(!internal::NarrowingColumn<Member, F, V>,
+                  "the member cannot hold every value: give it the type of the values");
     Columns added = *this;
     const std::string column = added.list_.summary.add(name);
     added.list_.add_member(member);
