@@ -131,12 +131,31 @@ Result<EmbeddedSink::Target*> EmbeddedSink::target(SinkTopic handle, PartitionId
 
 Result<EmbeddedSink::Target*> EmbeddedSink::open_target(SinkTopic topic, PartitionId partition) {
   WEIR_TRY_ASSIGN(Target * to, target(topic, partition));
+  if (!to->has_turn) [[unlikely]] {
+    WEIR_TRY(take_turn(*to));
+  }
   if (!to->open) {
     to->open = true;
     open_targets_.emplace_back(topic, partition);
     open_charge_.set(open_charge_.bytes() + to->batch.capacity_bytes());
   }
   return to;
+}
+
+Status EmbeddedSink::take_turn(Target& target) {
+  const auto partition = static_cast<std::size_t>(target.batch.name().partition.value());
+  for (const Topic& topic : topics_) {
+    Target* other = partition < topic.targets.size() ? topic.targets[partition].get() : nullptr;
+    if (other == nullptr || !other->has_turn || other->batch.log() != target.batch.log()) {
+      continue;
+    }
+    while (!other->batch.empty()) {  // after a growth, it gets back the keys that stay
+      WEIR_TRY(append(*other, Batch::kFull));
+    }
+    other->has_turn = false;
+  }
+  target.has_turn = true;
+  return {};
 }
 
 bool EmbeddedSink::has(SinkTopic topic, PartitionId partition) const {

@@ -19,7 +19,8 @@ namespace weir::log {
 // RecordSink over partitions of this process's directory. A batch is encoded once, into the buffer
 // that is then written and read; a full batch is compressed and appended on the caller's thread. A
 // topic with a codec of its own gets its batches in that, whatever SinkOptions says, so that they
-// are compressed once.
+// are compressed once. A partition's records keep their order across the handles of its topic,
+// because a change of handle ends the partition's batch.
 //
 // With a TransactionSession every record is sent in a transaction: its batches carry producer id,
 // epoch and sequences, and become durable with the end of the transaction at the latest.
@@ -63,6 +64,7 @@ class EmbeddedSink : public RecordSink, public weir::internal::KeyedSink {
     bool open = false;                    // listed in open_targets_
     Timestamp not_in_future = INT64_MIN;  // the clock has passed it
     SinkTopic topic = 0;
+    bool has_turn = false;  // no other handle has an open batch for the partition
 
     // Known to be within the topic's bounds without a look at the clock, as most are.
     bool is_timely(Timestamp time) const;
@@ -83,8 +85,10 @@ class EmbeddedSink : public RecordSink, public weir::internal::KeyedSink {
 
   SinkTopicInfo add_topic(TopicDescription description);
   Result<Target*> target(SinkTopic handle, PartitionId partition);
-  // The same, and lists it in open_targets_.
+  // The same, ready for records: it has the turn and is listed in open_targets_.
   Result<Target*> open_target(SinkTopic topic, PartitionId partition);
+  // Appends what was sent to the target's partition through another handle.
+  Status take_turn(Target& target);
   // Returns true if the topic has grown; its open batches are then placed again, after the batch
   // that `parent` has refused, if there is one. An error is kept in failure_.
   bool follow(SinkTopic handle, PartitionId parent = {}, SharedBytes refused = {});

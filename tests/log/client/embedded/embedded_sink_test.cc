@@ -2,6 +2,8 @@
 #include "log/format/record/batch_header.h"
 #include "tests/support/log_fixture.h"
 
+#include <weir/runtime/internal/keyed_sink.h>
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -115,6 +117,24 @@ TEST_F(EmbeddedSinkTest, TakesAnyTimestampFromWhoHasJudgedIt) {
   ASSERT_TRUE(send(record("old", 101)).ok());
   ASSERT_TRUE(sink->flush().ok());
   EXPECT_EQ(read("lines"), Values{"old"});
+}
+
+// An exchange that overflows writes through one handle, and its task continues through another.
+TEST_F(EmbeddedSinkTest, KeepsTheOrderOfAPartitionAcrossHandles) {
+  open_sink();
+  const SinkTopic plain = lines;
+  const SinkTopic keyed = weir::internal::KeyedTopic::open(*sink, "lines").value().info().handle;
+  const SinkTopic reopened = sink->open_topic("lines").value().handle;
+  Values sent;
+  for (const SinkTopic handle : {plain, keyed, plain, reopened, keyed}) {
+    lines = handle;
+    for (int i = 0; i < 25; ++i) {  // several batches, the last of which stays open
+      sent.push_back(std::to_string(sent.size()) + std::string(100, 'x'));
+      ASSERT_TRUE(send(record(ByteView(sent.back()))).ok());
+    }
+  }
+  ASSERT_TRUE(sink->flush().ok());
+  EXPECT_EQ(read("lines"), sent);
 }
 
 }  // namespace
