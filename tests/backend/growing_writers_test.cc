@@ -191,6 +191,24 @@ TEST_P(GrowingWriters, OnlyARecordWithAMisplacedKeyFails) {
   });
 }
 
+TEST_P(GrowingWriters, AProducerThatStopsWritesNothingBehindAMisplacedKey) {
+  const std::string topic = create_ordered("t");
+  grow_and_wait({topic});
+  const PartitionId wrong(partition_for_key("k0", 2) == PartitionId(0) ? 1 : 0);
+  const Offset end = must(admin().offsets({topic, wrong})).log_end;
+  log::ProducerOptions options;
+  options.linger_ms = 600'000;
+  options.delivery_timeout_ms = 900'000;
+  options.stops_at_failure = true;
+  const auto producer = must(log::Producer::open(*backend_, options));
+  const log::ProducerRecord later{topic, wrong, {}, ByteView("later"), kNoTimestamp, {}};
+  must(producer->send({topic, wrong, ByteView("k0"), {}, kNoTimestamp, {}}));
+  must(producer->send(later));
+  EXPECT_TRUE(fails(producer->flush(), Errc::kInvalidRecord));
+  EXPECT_TRUE(fails(producer->send(later), Errc::kClosed, "stopped at an earlier record"));
+  EXPECT_EQ(must(admin().offsets({topic, wrong})).log_end, end);
+}
+
 TEST_P(GrowingWriters, ARecordWithItsOwnPartitionIsStoredThere) {
   const std::string topic = create_keyed("t");
   grow_and_wait({topic});

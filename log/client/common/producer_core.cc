@@ -77,6 +77,16 @@ Error ProducerCore::closed() {
   return Error(Errc::kClosed, "the producer was closed; open another");
 }
 
+Error ProducerCore::stopped_by(const Error& failure) {
+  // After these codes, a caller would skip the record at hand and try the next.
+  const Errc code = failure.code();
+  const bool blames_record = code == Errc::kRecordTooLarge || code == Errc::kInvalidRecord ||
+                             code == Errc::kInvalidTimestamp || code == Errc::kUnknownTopic;
+  return blames_record
+             ? Error(Errc::kClosed, "writing stopped at an earlier record: " + failure.message())
+             : failure;
+}
+
 Result<Producer::Future> ProducerCore::send_future(const ProducerRecord& record, Linger linger) {
   // shared_ptr: std::function copies what it holds, and the answer may come before the return.
   const auto answered = std::make_shared<std::promise<Result<RecordMetadata>>>();

@@ -65,6 +65,8 @@ class ProducerCore : public weir::internal::HostOwned {
   virtual bool on_own_thread() const = 0;
   static Error refuse_in_callback(const char* call);
   static Error closed();
+  // What send() returns after `failure`, with ProducerOptions::stops_at_failure.
+  static Error stopped_by(const Error& failure);
   static Error buffer_stayed_full(const ProducerOptions& options);
   // What commit_transaction() or abort_transaction() returns for an outcome.
   static Status status_of(TransactionOutcome outcome, bool commit, const ProducerOptions& options);

@@ -1,5 +1,7 @@
 #include "log/client/common/round_writer.h"
 
+#include "log/client/common/gapless_sink.h"
+
 #include <cstring>
 
 namespace weir::log {
@@ -55,6 +57,10 @@ Status RoundWriter::open() {
   options.delivery_timeout = milliseconds(std::max<std::int64_t>(options_.delivery_timeout_ms, 1));
   options.on_delivery = [this](const DeliveryReport& report) { on_delivery(report); };
   WEIR_TRY_ASSIGN(sink_, backend_.make_sink(options));
+  if (auto* const gapless = dynamic_cast<GaplessSink*>(sink_.get());
+      gapless != nullptr && options_.stops_at_failure) {
+    gapless->stop_at_failure();
+  }
   auto* const keyed = dynamic_cast<weir::internal::KeyedSink*>(sink_.get());
   reports_moves_ =
       keyed != nullptr && keyed->report_moves([this](std::uint64_t sequence, PartitionId to) {
@@ -189,7 +195,7 @@ void RoundWriter::write(WriteRound& round) {
     if (const Status sent = blocked.ok() ? send(entry, round.opened_at + timeout) : blocked;
         !sent.ok()) {
       entry.outcome = sent;
-      blocked = is_retriable(sent.error().code()) ? sent : Status();
+      blocked = options_.stops_at_failure || is_retriable(sent.error().code()) ? sent : Status();
     }
   }
 

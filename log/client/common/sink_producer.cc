@@ -44,7 +44,7 @@ SinkProducer::~SinkProducer() {
 
 Status SinkProducer::check_can_send() const {
   WEIR_TRY(require(state_ == State::kNotTransactional ? state_ : State::kOpen, "send()"));
-  return transaction_failure_;
+  return stopped_by_.ok() ? transaction_failure_ : Status(stopped_by(stopped_by_.error()));
 }
 
 // KAFKA-9279: an error that the caller ignores must not lead to an incomplete transaction.
@@ -164,7 +164,8 @@ Status SinkProducer::flush() {
   }
   const MutexLock lock(mutex_);
   drain();
-  return std::exchange(first_error_, Status());
+  const Status first = std::exchange(first_error_, Status());
+  return first.ok() ? stopped_by_ : first;
 }
 
 // Null after close().
@@ -183,6 +184,9 @@ std::unique_ptr<WriteRound> SinkProducer::next_round() {
   }
   std::unique_ptr<WriteRound> round = std::move(queue_.front());
   queue_.pop_front();
+  if (!stopped_by_.ok()) {
+    round->fail(stopped_by_);
+  }
   charge_.set(buffered_);
   return round;
 }
@@ -229,7 +233,13 @@ void SinkProducer::run() {
     if (!note_missing(outcome).ok() && first_error_.ok()) {
       first_error_ = outcome;
     }
+    if (options_.stops_at_failure && stopped_by_.ok()) {
+      stopped_by_ = outcome;
+    }
     buffered_ -= round->bytes;
+    if (!stopped_by_.ok() && buffered_ == 0 && options_.may_resume && options_.may_resume()) {
+      stopped_by_ = Status();
+    }
     charge_.set(buffered_);
     buffered_max_ = producer_buffer_bytes(options_);
     ++finished_;

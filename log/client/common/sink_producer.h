@@ -78,6 +78,7 @@ class SinkProducer final : public ProducerCore {
   State state_ WEIR_GUARDED_BY(mutex_);
   Status first_error_ WEIR_GUARDED_BY(mutex_);
   Status transaction_failure_ WEIR_GUARDED_BY(mutex_);  // it can only be aborted
+  Status stopped_by_ WEIR_GUARDED_BY(mutex_);           // see ProducerOptions::stops_at_failure
   bool closing_ WEIR_GUARDED_BY(mutex_) = false;
   std::thread thread_;
   std::thread::id own_thread_;

@@ -185,7 +185,8 @@ EmbeddedProducer::Sealed EmbeddedProducer::take_batch(Open& open) {
 void EmbeddedProducer::seal(Open& open) {
   const std::int32_t count = open.batch.count();
   const std::size_t bytes = open.batch.size_bytes();
-  const Result<BatchBuilder::Producer> from = stamp(open);
+  const Result<BatchBuilder::Producer> from =
+      has_stopped() ? Result<BatchBuilder::Producer>(transaction_failure_.error()) : stamp(open);
   if (!from.ok()) {
     open.batch.clear();
   }
@@ -296,6 +297,9 @@ Status EmbeddedProducer::send(const ProducerRecord& record, Callback done, Linge
     return closed();
   }
   WEIR_TRY(check_transaction("send()"));
+  if (has_stopped()) [[unlikely]] {
+    return stopped_by(transaction_failure_.error());
+  }
   Status taken = take(record, chosen, std::move(done), linger);
   // KAFKA-9279: an error that the caller passes over must not end in a transaction with a hole.
   if (!taken.ok() && session_ != nullptr && session_->is_open() && !ending_ &&
@@ -456,6 +460,12 @@ void EmbeddedProducer::finish(const Finished& finished) {
     if (!status.ok() && first_error_.ok()) {
       first_error_ = status;
     }
+    if (options_.stops_at_failure && transaction_failure_.ok()) {
+      transaction_failure_ = status;  // it may have been appended, but not acknowledged
+    }
+  }
+  if (has_stopped() && buffered_ == 0 && options_.may_resume && options_.may_resume()) {
+    transaction_failure_ = Status();
   }
   charge_.set(buffered_);
   buffered_max_ = producer_buffer_bytes(options_);
@@ -506,7 +516,8 @@ Status EmbeddedProducer::flush() {
   write_all();
   notifier_->notify();
   wait_for_answers(next_number_);
-  return std::exchange(first_error_, Status());
+  const Status first = std::exchange(first_error_, Status());
+  return first.ok() && has_stopped() ? transaction_failure_ : first;
 }
 
 void EmbeddedProducer::wait_for_answers(std::uint64_t behind) {

@@ -129,6 +129,9 @@ class EmbeddedProducer final : public ProducerCore {
 
   bool on_own_thread() const override { return std::this_thread::get_id() == own_thread_; }
 
+  bool has_stopped() const WEIR_REQUIRES(mutex_) {
+    return options_.stops_at_failure && !transaction_failure_.ok();
+  }
   Result<Topic*> topic(const std::string& name) WEIR_REQUIRES(mutex_);
   // Does nothing unless a topic has changed.
   void refresh_topics() WEIR_REQUIRES(mutex_);
@@ -197,7 +200,8 @@ class EmbeddedProducer final : public ProducerCore {
   // the end of a transaction: while ending_ nobody else uses it.
   std::unique_ptr<TransactionSession> session_;
   bool ending_ WEIR_GUARDED_BY(mutex_) = false;
-  Status transaction_failure_ WEIR_GUARDED_BY(mutex_);  // it can only be aborted
+  // Why a record is missing. A transaction can then only be aborted; see also has_stopped().
+  Status transaction_failure_ WEIR_GUARDED_BY(mutex_);
   std::shared_ptr<Notifier> notifier_;
   std::thread thread_;
   std::thread::id own_thread_;

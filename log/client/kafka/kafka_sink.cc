@@ -341,8 +341,8 @@ Status KafkaSink::produce(SinkTopic topic, PartitionId partition, const RecordRe
   for (bool waits = !returned_.empty();; waits = true) {
     if (waits) [[unlikely]] {
       WEIR_TRY(await_deliveries(request_timeout()));
-      WEIR_TRY(failure_);
     }
+    WEIR_TRY(failure_);
     if (!to.handle) [[unlikely]] {
       WEIR_TRY(attach(to));
     }
@@ -427,7 +427,7 @@ void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
              message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE) {
     status = Error(Errc::kInvalidTxnState,
                    "the record was not sent, because another one of its transaction failed");
-  } else if (failure_.ok()) {
+  } else if (failure_.ok() || options_.on_delivery) {
     Error error = client_->describe(message.err,
                                     fmt::format("write to {}-{}", topic.name, message.partition));
     status = transaction_ && options_.on_delivery ? explain(std::move(error)) : std::move(error);
@@ -441,7 +441,8 @@ void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
 void KafkaSink::report(DeliveryReport delivery) {
   if (options_.on_delivery) {
     options_.on_delivery(delivery);
-  } else if (failure_.ok()) {
+  }
+  if (stops_at_failure_ && failure_.ok()) {
     failure_ = std::move(delivery.status);
   }
 }

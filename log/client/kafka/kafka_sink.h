@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/client/common/gapless_sink.h"
 #include "log/client/kafka/partition_watcher.h"
 #include "log/client/kafka/record_limits.h"
 #include "log/client/kafka/returned_records.h"
@@ -21,7 +22,7 @@ namespace weir::log::kafka {
 // Threading: confined to one thread at a time.
 // Bounds:    SinkOptions::buffer_bytes_max, a quarter of the memory budget's share for producers
 //            and 32,768 unacknowledged records; then send() waits.
-class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
+class KafkaSink final : public RecordSink, public weir::internal::KeyedSink, public GaplessSink {
  public:
   using KeyLayout = weir::internal::KeyLayout;
 
@@ -43,6 +44,7 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   Result<SinkTopicInfo> open_keyed(const std::string& name) override;
   Result<KeyLayout> layout(SinkTopic topic) override;
   bool report_moves(const MoveListener& listener) override;
+  void stop_at_failure() override { stops_at_failure_ = true; }
 
  private:
   struct Topic {
@@ -115,7 +117,8 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   std::size_t buffered_bytes_ = 0;
   const std::size_t buffered_bytes_max_ = buffer_bytes_within_budget(options_);
   MemoryCharge charge_{MemoryUse::kProduce};
-  Status failure_;  // of a delivery, until flush() reports it
+  Status failure_;                                 // of a delivery, until flush() reports it
+  bool stops_at_failure_ = !options_.on_delivery;  // whether a failed delivery sets failure_
   ReturnedRecords returned_;
   Duration delivery_timeout_{};  // zero: none
   Duration timeout_spent_{};     // by the records that the current producer sends again

@@ -76,6 +76,15 @@ struct ProducerOptions {
   /// `partitioner.adaptive.partitioning.enable`: on a remote log, records without a key go less
   /// often to partitions that are slow to acknowledge.
   bool partitioner_adaptive = true;
+  /// @cond INTERNAL
+  // For a writer that sends an input in its order. Once an accepted record has failed, the unwritten
+  // ones fail too, and so do send() and flush(). Each partition then has a prefix of what was sent
+  // to it. On a remote log, that needs `acks=all`.
+  bool stops_at_failure = false;
+  // If set, a stopped producer asks it whether to continue, after the callbacks of all its records
+  // have run. It must not call the producer.
+  std::function<bool()> may_resume = {};
+  /// @endcond
 
   /// Parses settings under Kafka's names.
   ///
