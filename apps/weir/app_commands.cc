@@ -353,10 +353,9 @@ void print_reset(const CommonOptions& common, const AppResetOptions& options,
 }
 
 // Null if the application has no state in this state directory.
-Result<std::unique_ptr<FileLock>> lock_folder(const ApplicationFolder& folder,
-                                              std::string_view command) {
+Result<std::unique_ptr<FileLock>> lock_folder(const ApplicationFolder& folder) {
   Result<std::unique_ptr<FileLock>> lock = lock_application(
-      posix_file_system(), folder, fmt::format("weir app {} in process {}", command, ::getpid()));
+      posix_file_system(), folder, fmt::format("weir app reset in process {}", ::getpid()));
   if (!lock.ok() && lock.error().code() == Errc::kNotFound) {
     return std::unique_ptr<FileLock>();
   }
@@ -380,7 +379,7 @@ Status reset_application(LogHandle& log, const CommonOptions& common,
   const ApplicationFolder folder{log.state_directory(), options.application};
   FileSystem& files = posix_file_system();
   WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(log.backend(), files, folder));
-  WEIR_TRY_ASSIGN(const auto lock, lock_folder(folder, "reset"));
+  WEIR_TRY_ASSIGN(const auto lock, lock_folder(folder));
   WEIR_TRY(check_no_instances(access_of(log, common), plan));
   WEIR_TRY_ASSIGN(const Reset reset, plan_reset(log, plan, target.value_or(OffsetTarget{})));
   if (options.execute) {
@@ -402,34 +401,6 @@ Status reset_application(LogHandle& log, const CommonOptions& common,
   return {};
 }
 
-Status downgrade(LogHandle& log, const CommonOptions& common, const AppDowngradeOptions& options) {
-  const ApplicationFolder folder{log.state_directory(), options.application};
-  FileSystem& files = posix_file_system();
-  WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(log.backend(), files, folder));
-  WEIR_TRY_ASSIGN(const auto lock, lock_folder(folder, "downgrade"));
-  // Once the plan in the log is lowered, other instances may already run version 0.2.
-  WEIR_TRY(plan.is_ordered ? check_no_instances(access_of(log, common), plan) : Status());
-  const DowngradeMode mode = options.execute ? DowngradeMode::kExecute : DowngradeMode::kCheck;
-  WEIR_TRY_ASSIGN(const bool is_needed, downgrade_application(log.backend(), files, folder, mode));
-  Output out;
-  if (common.format == Format::kJson) {
-    out.line(report::json_text({{"application", options.application},
-                                {"needsDowngrade", is_needed},
-                                {"executed", options.execute}}));
-  } else if (is_needed) {
-    out.line(fmt::format("set the recorded plan of {} to format 1", options.application));
-  } else {
-    out.line(fmt::format("the recorded plan of {} already has format 1", options.application));
-  }
-  if (is_needed && !options.execute && !common.quiet) {
-    say("{}: nothing was changed; add --execute to do this\n", kProgram);
-  }
-  if (is_needed && options.execute && common.is_cluster() && !common.quiet) {
-    say("{}: repeat this command with the --state-dir of every other instance\n", kProgram);
-  }
-  return {};
-}
-
 }  // namespace
 
 int app_list(const CommonOptions& common) {
@@ -442,10 +413,6 @@ int app_describe(const CommonOptions& common, const std::string& application) {
 int app_reset(const CommonOptions& common, const AppResetOptions& options) {
   return with_log(common, options.execute ? Access::kWrite : Access::kRead,
                   [&](LogHandle& log) { return reset_application(log, common, options); });
-}
-int app_downgrade(const CommonOptions& common, const AppDowngradeOptions& options) {
-  return with_log(common, options.execute ? Access::kWrite : Access::kRead,
-                  [&](LogHandle& log) { return downgrade(log, common, options); });
 }
 
 }  // namespace weir::cli

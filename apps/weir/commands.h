@@ -173,11 +173,6 @@ struct AppResetOptions {
   bool execute = false;
 };
 int app_reset(const CommonOptions& common, const AppResetOptions& options);
-struct AppDowngradeOptions {
-  std::string application;
-  bool execute = false;
-};
-int app_downgrade(const CommonOptions& common, const AppDowngradeOptions& options);
 
 struct DlqOptions {
   std::string topic;  // of dead letters

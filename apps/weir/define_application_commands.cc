@@ -89,16 +89,6 @@ void define_app(CommandLine& line) {
   add_application_id(command, options.application);
   add_offset_target(command, options.target);
   add_execute(command, options.execute);
-
-  auto [downgrade_command, downgraded] =
-      line.add(app,
-               {"downgrade",
-                "Let Weir 0.2 or 0.3 run an application that has used a newer plan format",
-                {"weir app downgrade orders", "weir app downgrade orders --execute"},
-                "The application must be stopped, with no unread records in repartition topics."},
-               app_downgrade);
-  add_application_id(downgrade_command, downgraded.application);
-  add_execute(downgrade_command, downgraded.execute);
 }
 
 void add_dlq_topic(CLI::App& command, DlqOptions& options) {

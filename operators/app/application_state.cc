@@ -2,7 +2,6 @@
 #include "operators/commit/redrive_topic.h"
 #include "operators/commit/state_directory.h"
 #include "operators/plan/recorded_plan.h"
-#include "operators/upgrade/downgrade.h"
 #include "operators/upgrade/plan_comparison.h"
 #include "operators/upgrade/plan_registry.h"
 #include "operators/upgrade/state_migrator.h"
@@ -74,7 +73,6 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
   }
   add_redrive_topics(recorded, auxiliary);
   plan.auxiliary_topics.assign(auxiliary.begin(), auxiliary.end());
-  plan.is_ordered = recorded.is_ordered;
   plan.input_uses = std::move(recorded.inputs);
   for (const auto& repartition : recorded.repartitions) {
     if (recorded.is_ordered && repartition.is_ordered) {
@@ -245,37 +243,6 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
   WEIR_TRY_ASSIGN(const auto runs, internal::read_runs_of(log, folder.application_id));
   WEIR_TRY(internal::write_application_runs(log, folder.application_id, runs, {}));
   return registry.reset_plan(folder.application_id, plan->generation);
-}
-
-Result<bool> downgrade_application(Backend& log, FileSystem& files, const ApplicationFolder& folder,
-                                   DowngradeMode mode) {
-  internal::PlanRegistry registry(log, folder.application_id);
-  WEIR_TRY(registry.load());
-  WEIR_TRY_ASSIGN(const auto in_log, registry.plan(folder.application_id));
-  WEIR_TRY_ASSIGN(auto in_file, internal::read_plan_file(files, path_of(folder)));
-  if (!in_log && !in_file) {
-    return no_application(files, folder);
-  }
-  const internal::RecordedPlan& plan = in_log ? *in_log : *in_file;
-  const bool lowers_file = in_file && (in_file->is_ordered || in_file->reads_families);
-  WEIR_TRY(internal::check_no_families(log, plan));
-  if (plan.is_ordered) {
-    WEIR_TRY(internal::check_drained(log, plan));
-  }
-  if (mode == DowngradeMode::kCheck) {
-    return plan.is_ordered || lowers_file;
-  }
-  if (plan.is_ordered) {
-    WEIR_TRY(internal::downgrade_in_log(log, registry, plan));
-  }
-  if (lowers_file) {
-    in_file->is_ordered = false;
-    in_file->allows_pauses = false;
-    in_file->allows_origins = false;
-    in_file->reads_families = false;
-    WEIR_TRY(replace_file(files, plan_path(folder), internal::encode_recorded_plan(*in_file)));
-  }
-  return lowers_file || plan.is_ordered;
 }
 
 Result<std::optional<std::string>> application_holder(FileSystem& files,

@@ -29,7 +29,7 @@ INCOMPLETE = "may be incomplete|run the command again"
 
 # The arguments of each command that uses a server.
 REMOTE = {
-    "app describe": "a", "app downgrade": "a", "app list": "", "app reset": "a --execute",
+    "app describe": "a", "app list": "", "app reset": "a --execute",
     "backup": "--to backups", "cluster elect": "", "cluster reassign": "t --partition 0 --replicas 1",
     "cluster rebalance": "", "cluster remove-node": "2", "cluster status": "", "console": "--listen 0",
     "consume": "t", "dlq discard": "t", "dlq list": "t", "dlq redrive": "t --execute",

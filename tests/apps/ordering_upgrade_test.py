@@ -1,4 +1,4 @@
-"""Applications of earlier releases meet event-time order, and return to the format of 0.2."""
+"""Applications of earlier releases meet event-time order."""
 import json
 import pathlib
 import shutil
@@ -42,22 +42,6 @@ class Released(support.Case):
         self.assertEqual(self.plan_format("orders"), 5)
         self.assertEqual(self.revenue(payments=PAYMENT), {"north": "19.99", "south": "10.50"})
 
-    def test_a_downgrade_needs_a_drained_application(self):
-        self.unpack("0.2")
-        self.assertIn(b"already has format 1", self.weir("app", "downgrade", "orders"))
-        self.revenue(payments=PAYMENT)
-        self.leave_unread()
-        self.weir("app", "downgrade", "orders", "--execute", code=1)
-        self.assertIn("orders-by-customer-repartition has unread records", self.stderr)
-        self.revenue()
-        self.assertEqual(json.loads(self.weir("app", "downgrade", "orders", "-o", "json")),
-                         {"application": "orders", "needsDowngrade": True, "executed": False})
-        self.assertEqual(self.plan_format("orders"), 5)
-        self.weir("app", "downgrade", "orders", "--execute")
-        self.assertEqual(self.plan_format("orders"), 1)
-        self.assertEqual(self.revenue("--config", "weir.repartition.order=arrival"),
-                         {"north": "19.99", "south": "10.50"})
-
     def test_describe_shows_event_time_and_what_a_task_waits_for(self):
         self.unpack("0.2")
         self.revenue(payments=PAYMENT)
@@ -71,7 +55,7 @@ class Released(support.Case):
         self.assertEqual((task["task"], task["eventTime"]), ("0_1", ELEVEN))
         self.assertEqual((task["waitsFor"]["topic"], task["waitsFor"]["unreadOffsets"]), ("payments", 3))
 
-    def test_describe_and_downgrade_work_through_the_kafka_protocol(self):
+    def test_describe_works_through_the_kafka_protocol(self):
         self.unpack("0.2")
         self.revenue(payments=PAYMENT)
         tasks = json.loads(self.weir("app", "describe", "orders", "-o", "json"))["tasks"]
@@ -86,6 +70,3 @@ class Released(support.Case):
                                              timeout=support.TIMEOUT).stdout)
 
         self.assertEqual(run("describe", "orders")["tasks"], tasks)
-        self.assertTrue(run("downgrade", "orders", "--execute")["needsDowngrade"])
-        self.assertFalse(run("downgrade", "orders")["needsDowngrade"])
-        self.assertEqual(self.plan_format("orders"), 1)

@@ -91,8 +91,6 @@ VERBS = [
     Verb("app", "reset", good=("words", "--execute"), without=("application", "--help"), writes=True, wrong=[
         (("words", "--to-earliest", "--to-latest"), ("more than one",)),
         (("words", "--to-time", "2024-02-30"), ("2024-02-30",))]),
-    Verb("app", "downgrade", good=("words", "--execute"), without=("application", "--help"), writes=True,
-         wrong=[(("a", "b"), ("b",))]),
     Verb("state", "get", good=("words", "counts", "a"), without=("application", "--help"), wrong=[(("words",), ("store",))]),
     Verb("state", "scan", good=("words", "counts"), without=("application", "--help"), wrong=[(("words",), ("store",))]),
     Verb("dlq", "list", good=("lines",), without=("topic", "--help"), wrong=[

@@ -2,7 +2,6 @@
 #include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
-#include <weir/operators/application_state.h>
 #include <weir/runtime/commit_metadata.h>
 
 #include <gmock/gmock.h>
@@ -19,7 +18,6 @@ using testing::succeeds;
 using Text = std::string;
 
 constexpr std::int32_t kPartitions = 4;
-constexpr const char* kRepartition = "a-joined-repartition";
 
 // The last output is all values in the order in which they were processed.
 Topology concatenation() {
@@ -112,9 +110,6 @@ class OrderingUpgrade : public ::testing::Test {
           return !decode_commit_metadata(entry.second.metadata).value().order.empty();
         });
   }
-  Result<bool> downgrade(const Text& name, DowngradeMode mode = DowngradeMode::kExecute) {
-    return downgrade_application(*world_.backend, world_.files, {"/" + name, "a"}, mode);
-  }
 
   testing::CapturedLog log_;
   Topology topology_ = concatenation();
@@ -175,7 +170,7 @@ TEST_F(OrderingUpgrade, AMemberInArrivalOrderStallsNobodyAndKeepsTheFormat) {
   EXPECT_EQ(format("y"), 2);
 }
 
-TEST_F(OrderingUpgrade, OriginsBeginWhenAnInstanceStartsAloneAndEndWithADowngrade) {
+TEST_F(OrderingUpgrade, OriginsBeginWhenAnInstanceStartsAlone) {
   topology_ = two_stages();
   start("old", "arrival");
   step(10);
@@ -190,9 +185,6 @@ TEST_F(OrderingUpgrade, OriginsBeginWhenAnInstanceStartsAloneAndEndWithADowngrad
   step(30);
   EXPECT_EQ(result(), "a2a1b2b1c2c1d2d1");
   EXPECT_EQ(format("new"), 5);
-  stop("new");
-  EXPECT_TRUE(downgrade("new").value());
-  EXPECT_EQ(format("new"), 1);
 }
 
 TEST_F(OrderingUpgrade, APlanWithoutOrderedTopicsKeepsFormat1) {
@@ -200,37 +192,6 @@ TEST_F(OrderingUpgrade, APlanWithoutOrderedTopicsKeepsFormat1) {
   world_.create("word-counts", 1);
   ASSERT_TRUE(succeeds(world_.make_app(word_count(), options_)->start()));
   EXPECT_EQ(format("state"), 1);
-}
-
-TEST_F(OrderingUpgrade, OnlyADrainedApplicationIsDowngraded) {
-  run_first_stage("event_time", "abcd");
-  EXPECT_THAT(downgrade("x").error().message(), HasSubstr(Text(kRepartition) + " has unread"));
-  EXPECT_EQ(format("x"), 2);
-
-  start("x", "event_time");
-  start("y", "event_time");
-  step(20);
-  stop("x");
-  stop("y");
-  ASSERT_TRUE(has_ordering_progress());
-  EXPECT_TRUE(downgrade("x", DowngradeMode::kCheck).value());
-  EXPECT_EQ(format("x"), 2);
-  EXPECT_TRUE(downgrade("x").value());
-  EXPECT_FALSE(downgrade("x").value());
-  EXPECT_EQ(format("x"), 1);
-  EXPECT_FALSE(has_ordering_progress());
-  EXPECT_TRUE(downgrade("y").value());
-  EXPECT_EQ(format("y"), 1);
-
-  start("x", "arrival");
-  produce("e");
-  step(20);
-  EXPECT_EQ(format("x"), 1);
-  start("y", "event_time");
-  stop("x");
-  produce("fghijk");
-  step(30);
-  EXPECT_EQ(result(), "abcdefghijk");
 }
 
 // The instance that does not run the reader of the key is paused.

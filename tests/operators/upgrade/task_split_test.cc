@@ -455,7 +455,7 @@ TEST(GrownFamilies, AreKeptByAResetAfterGrowthByOtherTools) {
   EXPECT_EQ(world.results(), without_growth(recent_values()));
 }
 
-TEST(GrownFamilies, AreReportedByTaskAndPreventADowngrade) {
+TEST(GrownFamilies, AreReportedByTask) {
   Scenario<> world(recent_values());
   grow_and_catch_up(world);
   const ApplicationFolder folder{"/state", "wc"};
@@ -468,13 +468,6 @@ TEST(GrownFamilies, AreReportedByTaskAndPreventADowngrade) {
   ASSERT_EQ(times.size(), 2U);
   EXPECT_EQ(times[0].event_time, 200'440);
   EXPECT_EQ(times[1].event_time, 200'440);
-  const auto downgrade = [&] {
-    return downgrade_application(*world.backend, world.files, folder, DowngradeMode::kCheck);
-  };
-  ASSERT_FALSE(downgrade().ok());
-  EXPECT_THAT(downgrade().error().message(), HasSubstr("weir.upgrade.accept=split:in"));
-  ASSERT_TRUE(succeeds(world.run("split:in")));
-  EXPECT_TRUE(downgrade().ok());
 }
 
 // Grows from 2 to 3 partitions when the application has caught up.

@@ -2,7 +2,6 @@
 #include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
-#include <weir/operators/application_state.h>
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/memory_budget.h>
 
@@ -419,25 +418,6 @@ TEST_F(KilledBetweenPieces, RefusesAProgramWithoutThePausedOperator) {
 
   lives_.run_to_end();
   EXPECT_EQ(lives_.results().size(), 2U * kKeys);
-}
-
-TEST_F(KilledBetweenPieces, LocksOutEarlierVersions) {
-  const ApplicationFolder folder{lives_.options.state_dir, "m"};
-  // Version 0.3 refuses a plan whose field 1 is above 2.
-  const auto format = [&] {
-    return read_file(world_.files, lives_.options.state_dir + "/m/plan.binpb").value().substr(0, 2);
-  };
-  const auto downgrade = [&] {
-    return downgrade_application(world_.memory, world_.files, folder, DowngradeMode::kExecute);
-  };
-  const Result<bool> refused = downgrade();
-  ASSERT_FALSE(refused.ok());
-  EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("during a large release"));
-
-  lives_.run_to_end();
-  EXPECT_EQ(format(), "\x08\x03");
-  EXPECT_TRUE(succeeds(downgrade().status()));
-  EXPECT_EQ(format(), "\x08\x01");
 }
 
 }  // namespace

@@ -70,9 +70,6 @@ struct ApplicationPlan {
   /// Internal topics that may or may not exist: lane maps, the topics by which groups assign the
   /// tasks of a grown input, and leftovers of an interrupted upgrade.
   std::vector<std::string> auxiliary_topics = {};
-  /// Whether it has ordered records by event time or may pause releases, so that an older version
-  /// needs a downgrade.
-  bool is_ordered = false;
   /// The repartition topics that it currently orders by event time.
   std::vector<std::string> ordered_topics = {};
   /// The number of tasks among which each input topic is divided. The topic may have grown to a
@@ -132,24 +129,6 @@ Result<std::map<std::string, Result<ApplicationPlan>>> read_application_plans(
 ///
 /// Requires: The application is not running.
 Status forget_application_plan(Backend& log, FileSystem& files, const ApplicationFolder& folder);
-
-/// Whether `downgrade_application()` changes anything.
-enum class DowngradeMode {
-  kCheck,   ///< Only check the downgrade.
-  kExecute  ///< Perform it.
-};
-/// Lets version 0.2 or 0.3 run an application that has ordered records or may pause releases.
-///
-/// It lowers the format of the plan in the log and in this state directory
-/// (`docs/tasks/upgrade.md`). It can be repeated, also for other state directories. Returns
-/// false if there was nothing to lower.
-///
-/// Requires: No instance that orders records is running.
-///
-/// Errors: `kNotFound`; `kLocked` if a repartition topic has unread records, or if a task reads
-/// several partitions of a grown input; errors of the log.
-Result<bool> downgrade_application(Backend& log, FileSystem& files, const ApplicationFolder& folder,
-                                   DowngradeMode mode);
 
 /// Returns the holder of the application's lock, such as "application words in process 42", or
 /// `std::nullopt` if it is not locked.
