@@ -48,7 +48,7 @@ ORDERS = {
         "server/broker", "server/security", "server/socket", "server/admin", "server/shared",
     ],
     "operators": ["calendar", "plan", "optimize", "task", "aggregate", "window", "commit", "join", "changes",
-                  "instances", "upgrade", "query", "session", "app", "testing"],
+                  "instances", "migrate", "upgrade", "query", "session", "app", "testing"],
 }
 # The same for apps/, where public headers count too. The programs stand above all of these.
 APPS_ORDER = ["lib/input/json", "lib/input/parquet", "lib/input/text", "lib/input", "lib/registry", "lib/export",

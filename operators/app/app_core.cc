@@ -621,9 +621,9 @@ std::optional<std::int64_t> AppCore::ahead_max_ms(std::size_t sub_topology) cons
   return ahead_limits_[sub_topology];
 }
 
-AppCore::RecordedChoices AppCore::recorded_choices() const {
+NodeFactories AppCore::recorded_factories() const {
   const MutexLock lock(mutex_);
-  return choices_;
+  return factories_;
 }
 
 Status AppCore::check_times() {
@@ -691,7 +691,7 @@ Status AppCore::rebalance() {
   WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare(order));
   {
     const MutexLock lock(mutex_);
-    choices_ = {prepared.allows_pauses, prepared.allows_origins, prepared.factories};
+    factories_ = prepared.factories;
   }
   WEIR_TRY(load_states());
   WEIR_TRY(open_guards(prepared.topics));

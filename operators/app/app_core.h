@@ -68,12 +68,7 @@ class AppCore {
   TaskWarnings& task_warnings() { return task_warnings_; }
   // See TaskParts. Valid once tasks are assigned.
   std::optional<std::int64_t> ahead_max_ms(std::size_t sub_topology) const;
-  struct RecordedChoices {
-    bool allows_pauses = false;
-    bool allows_origins = false;
-    NodeFactories factories;
-  };
-  RecordedChoices recorded_choices() const;
+  NodeFactories recorded_factories() const;
   Backend& backend() { return backend_; }
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
@@ -248,7 +243,7 @@ class AppCore {
   Summary summary_ WEIR_GUARDED_BY(mutex_);
   std::vector<RecordedState> states_ WEIR_GUARDED_BY(mutex_);
   AheadLimits ahead_limits_ WEIR_GUARDED_BY(mutex_);
-  RecordedChoices choices_ WEIR_GUARDED_BY(mutex_);
+  NodeFactories factories_ WEIR_GUARDED_BY(mutex_);
 };
 
 }  // namespace weir::internal

@@ -75,7 +75,7 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
   plan.auxiliary_topics.assign(auxiliary.begin(), auxiliary.end());
   plan.input_uses = std::move(recorded.inputs);
   for (const auto& repartition : recorded.repartitions) {
-    if (recorded.is_ordered && repartition.is_ordered) {
+    if (repartition.is_ordered) {
       plan.ordered_topics.push_back(repartition.topic);
     }
   }

@@ -3,6 +3,7 @@
 #include "operators/app/input_families.h"
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/internal_topic_settings.h"
+#include "operators/migrate/earlier_instances.h"
 #include "operators/optimize/partial_aggregates.h"
 #include "operators/plan/input_uses.h"
 #include "operators/plan/order_plan.h"
@@ -68,16 +69,10 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
 }
 
 void mark_ordered(const Plan& plan, RecordedPlan& record) {
-  record.is_ordered = true;
   const OrderPlan order = plan_order(plan);
   for (std::size_t i = 0; i < record.repartitions.size(); ++i) {
     record.repartitions[i].is_ordered = order.topics.contains(plan.repartition_topics[i].name);
   }
-}
-
-bool may_withhold_results(const PlanStore& store) {
-  return store.is_buffer ||
-         (store.schema.is_timed() && store.schema.kind != state::StoreKind::kVersioned);
 }
 
 // The first input that the plans divide differently; null if there is none.
@@ -346,15 +341,8 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   if (is_starting_) {
     WEIR_TRY(choose_plans_topic(log_, as_plans_owner(plan_, options_, directory_)));
   }
-  // A member does not tell its version. Ask before load(): a member has already recorded its plan.
-  const bool wants_pauses = std::ranges::any_of(plan_.stores, may_withhold_results);
-  const bool wants_origins =
-      order == RepartitionOrder::kEventTime && plan_order(plan_).has_origins();
-  std::optional<std::string> other;
-  if (wants_pauses || wants_origins) {
-    WEIR_TRY_ASSIGN(other, migrator_.find_other_instance());
-  }
   WEIR_TRY(migrator_.load());
+  WEIR_TRY(check_peers_release(order));
   std::unique_ptr<MigrationLock> lock;
   if (std::exchange(is_starting_, false)) {
     warn_of_expiring_letters(log_.admin(), options_.dead_letter_topic);
@@ -381,8 +369,6 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   }
   NodeFactories factories =
       choose_pre_aggregations(plan_, migrator_.recorded(), next, options_.passes);
-  next.allows_pauses = wants_pauses && !other.has_value();
-  next.allows_origins = wants_origins && !other.has_value();
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));
   WEIR_TRY(check_same_families(next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
@@ -402,15 +388,25 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
       created[input.name] = known.at(input.name);
     }
   }
-  const bool allows_pauses = migrator_.recorded().allows_pauses;
-  if (other.has_value() && wants_pauses && !allows_pauses) {
-    WEIR_WARN(
-        "a large release takes one commit, because a member may run version 0.3 or earlier; when "
-        "all instances are upgraded, stop them all and start them again application={} member={}",
-        options_.application_id, *other);
+  return Prepared{std::move(topics), std::move(created), std::move(factories)};
+}
+
+Status InternalTopicManager::check_peers_release(RepartitionOrder order) {
+  const auto is_suspect = [&] {
+    return may_be_of_earlier_release(
+        migrator_.recorded(), describe_program(plan_, options_),
+        order == RepartitionOrder::kEventTime ? plan_order(plan_) : OrderPlan());
+  };
+  if (!log_.is_shared() || !is_suspect()) {
+    return {};
   }
-  return Prepared{std::move(topics), std::move(created), allows_pauses, std::move(factories),
-                  migrator_.recorded().allows_origins};
+  WEIR_TRY_ASSIGN(const std::optional<std::string> other, migrator_.find_other_instance());
+  if (!other.has_value()) {
+    return {};
+  }
+  // It may have started at the same time. An instance records its plan before it joins.
+  WEIR_TRY(migrator_.load());
+  return is_suspect() ? Status(earlier_release_error(options_.application_id, *other)) : Status();
 }
 
 // A partition would otherwise have a task of its own here, and belong to a family there.

@@ -18,9 +18,7 @@ class InternalTopicManager {
   struct Prepared {
     TopicPlan topics;
     KnownTopics known;
-    bool allows_pauses = false;    // see RecordedPlan
     NodeFactories factories = {};  // see TaskParts
-    bool allows_origins = false;   // see RecordedPlan
   };
 
   InternalTopicManager(const Plan& plan, const AppOptions& options, Backend& log,
@@ -32,9 +30,8 @@ class InternalTopicManager {
         migrator_(log, directory, options) {}
 
   // Requires: no task of the application is open, and none of its transactions.
-  // With RepartitionOrder::kEventTime, the recorded plan locks out versions without ordering.
-  // If no other instance runs, it also locks out those that cannot continue a paused release.
-  // Errors: kUnknownTopic (an output) and kInvalidConfig, before anything is written; the log's.
+  // Errors: kUnknownTopic (an output), kInvalidConfig and kLocked (another instance must stop
+  // first), before anything is written; the log's.
   Result<Prepared> prepare(RepartitionOrder order);
   // Creates the tasks topic of an input, or grows it. Errors: the log's.
   Status create_tasks_topic(const std::string& name, std::int32_t families) const;
@@ -45,6 +42,7 @@ class InternalTopicManager {
  private:
   Result<KnownTopics> list_topics() const;
   Result<TopicPlan> divide_topics(const std::set<std::string>& split, KnownTopics& known) const;
+  Status check_peers_release(RepartitionOrder order);
   Status check_same_families(const RecordedPlan& next) const;
   Status check_outputs(const KnownTopics& known) const;
   Status rewind_recreated_inputs(const TopicPlan& topics, const KnownTopics& known) const;

@@ -215,13 +215,8 @@ void PeerWatcher::check_leads(const GroupView& view) {
       }
       const TopicPartition substitute{tasks_topic_name(core_.options().application_id, input.topic),
                                       input.partition};
-      const GroupView::Member* rival = view.owner(task.lead == input ? substitute : input);
-      const bool must_change = task.lead == input && is_legal_name(substitute.topic) &&
-                               (has_changed || rival != nullptr);
-      // Version 0.3 does not look for the owner of the tasks topic.
-      const bool must_yield = task.lead == substitute && has_changed && rival != nullptr &&
-                              !before.contains(rival->member_id);
-      if (must_change || must_yield) {
+      if (task.lead == input && is_legal_name(substitute.topic) &&
+          (has_changed || view.owner(substitute) != nullptr)) {
         core_.request_rebalance();
         return;
       }

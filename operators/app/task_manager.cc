@@ -2,7 +2,6 @@
 
 #include "operators/app/drop_metrics.h"
 #include "operators/commit/guarantee.h"
-#include "operators/plan/graph.h"
 #include "operators/task/refused_timestamp.h"
 
 #include <weir/runtime/logger.h>
@@ -11,7 +10,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <utility>
 
 namespace weir::internal {
@@ -23,23 +21,6 @@ constexpr Duration kProgressLogInterval = std::chrono::seconds(10);
 // Starting a task takes a commit and a new assignment of the thread's source.
 constexpr Duration kTaskStartInterval = std::chrono::seconds(1);
 
-// Version 0.2 cannot read omitted values. Its threads announce no ordering, so an application that
-// orders nothing omits values only while this instance is the only one.
-bool may_omit_values(AppCore& core, std::size_t sub_topology) {
-  if (!any_node(core.plan(), core.plan().sub_topologies[sub_topology].nodes,
-                [](const PlanNode& node) {
-                  return node.kind == NodeKind::kSink &&
-                         node.choices.values == RepartitionValues::kOmitted;
-                })) {
-    return false;
-  }
-  if (core.peers().is_ordering() || !core.peers().has_groups()) {
-    return true;
-  }
-  const Result<GroupView> group = core.peers().describe(core.options().application_id);
-  return group.ok() && group->is_local();
-}
-
 }  // namespace
 
 TaskManager::TaskManager(AppCore& core, StoreRegistry& registry, TaskSampler& sampler)
@@ -48,37 +29,33 @@ TaskManager::TaskManager(AppCore& core, StoreRegistry& registry, TaskSampler& sa
                                                      core.options().num_stream_threads);
 }
 
-Status TaskManager::create(const TaskSpec& spec, Committer& sink, bool omits_values) {
+Status TaskManager::create(const TaskSpec& spec, Committer& sink) {
   const AppOptions& options = core_.options();
-  AppCore::RecordedChoices choices = core_.recorded_choices();
-  TaskParts parts{
-      .plan = &core_.plan(),
-      .id = spec.id,
-      .application_id = options.application_id,
-      .sink = &sink,
-      .cache_budget = &cache_budget_,
-      .clock = &core_.environment().clock,
-      .errors = error_policies_of(options),
-      .stores = {},
-      .global_stores = core_.global_stores(),
-      .idle_advance_ms = options.idle_advance_ms,
-      .timestamp_after_max_ms = options.timestamp_after_max_ms,
-      .exposes_aborted_output = !sink.is_atomic(),
-      .commit_interval_ms =
-          std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),
-      .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr,
-      .serdes = &core_.serdes(),
-      .outages = &core_.serde_outages(),
-      .repartition_values = omits_values ? RepartitionValues::kOmitted : RepartitionValues::kAsRead,
-      .place = {.partition = spec.id.partition,
-                .keys = &core_.key_samples(),
-                .group = options.application_id},
-      .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
-      .warnings = &core_.task_warnings(),
-      .allows_pauses = choices.allows_pauses,
-      .allows_origins = choices.allows_origins,
-      .fatal_letters = fatal_letters_.get(),
-      .factories = std::move(choices.factories)};
+  TaskParts parts{.plan = &core_.plan(),
+                  .id = spec.id,
+                  .application_id = options.application_id,
+                  .sink = &sink,
+                  .cache_budget = &cache_budget_,
+                  .clock = &core_.environment().clock,
+                  .errors = error_policies_of(options),
+                  .stores = {},
+                  .global_stores = core_.global_stores(),
+                  .idle_advance_ms = options.idle_advance_ms,
+                  .timestamp_after_max_ms = options.timestamp_after_max_ms,
+                  .exposes_aborted_output = !sink.is_atomic(),
+                  .commit_interval_ms =
+                      std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),
+                  .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr,
+                  .serdes = &core_.serdes(),
+                  .outages = &core_.serde_outages(),
+                  .repartition_values = RepartitionValues::kOmitted,
+                  .place = {.partition = spec.id.partition,
+                            .keys = &core_.key_samples(),
+                            .group = options.application_id},
+                  .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
+                  .warnings = &core_.task_warnings(),
+                  .fatal_letters = fatal_letters_.get(),
+                  .factories = core_.recorded_factories()};
   if (core_.environment().keeps_state) {
     parts.cache_pacer = [this, interval = std::chrono::milliseconds(parts.commit_interval_ms)](
                             const std::string& store) -> CachePacer& {
@@ -112,14 +89,11 @@ Status TaskManager::create(std::span<const TaskSpec* const> specs, Committer& si
     WEIR_TRY_ASSIGN(auto plain, core_.backend().make_sink({.client_id = options.application_id}));
     fatal_letters_ = std::make_unique<Committer>(std::move(plain));
   }
-  std::map<std::size_t, bool> omits_values;  // by sub-topology, since it describes the whole group
   const std::size_t earlier = restoring_.size();
   for (const TaskSpec* spec : specs) {
     if (std::ranges::count(running_, spec, &Owned::spec) == 0 &&
         std::ranges::count(restoring_, spec, &Owned::spec) == 0) {
-      const auto [omits, is_new] = omits_values.try_emplace(spec->id.sub_topology);
-      omits->second = is_new ? may_omit_values(core_, omits->first) : omits->second;
-      WEIR_TRY(create(*spec, sink, omits->second));
+      WEIR_TRY(create(*spec, sink));
     }
   }
   if (restoring_.size() == earlier) {

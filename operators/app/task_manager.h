@@ -76,7 +76,7 @@ class TaskManager {
   };
   enum class Stores { kKeep, kRollBack, kClose };
 
-  Status create(const TaskSpec& spec, Committer& sink, bool omits_values);
+  Status create(const TaskSpec& spec, Committer& sink);
   void register_metrics(Owned& owned);
   void report_progress();
   bool is_restored(const Owned& owned) const;

@@ -102,7 +102,7 @@ Result<RepartitionOrder> Peers::agree() {
     if (!orders) {
       WEIR_WARN(
           "repartition topics are processed in arrival order until a member that does not order "
-          "them has left the group; upgrade it, or give it the same program and "
+          "them has left the group; give it the same program and "
           "weir.repartition.order application={} member={}",
           options_.application_id, other->producer_id);
     }

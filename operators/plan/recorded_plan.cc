@@ -12,11 +12,10 @@ namespace weir::internal {
 
 namespace {
 
-constexpr std::uint32_t kFormat = 1;
-constexpr std::uint32_t kOrderedFormat = 2;
-constexpr std::uint32_t kPausingFormat = 3;
+constexpr std::uint32_t kFirstFormat = 1;
 constexpr std::uint32_t kFamiliesFormat = 4;
-constexpr std::uint32_t kOriginsFormat = 5;
+constexpr std::uint32_t kFormat = 5;
+constexpr std::uint32_t kBaseFormat = 3;
 
 using File = operators::RecordedPlanFile;
 
@@ -168,16 +167,6 @@ std::map<std::string, InputUse> read_inputs(const File& file) {
   return inputs;
 }
 
-void write_plan_format(const RecordedPlan& plan, File& file) {
-  const std::uint32_t format = plan.is_ordered ? kOrderedFormat : kFormat;
-  file.set_format(plan.allows_pauses ? kPausingFormat : format);
-  if (plan.reads_families || plan.allows_origins) {
-    file.set_base_format(file.format());
-    file.set_format(plan.allows_origins ? kOriginsFormat : kFamiliesFormat);
-    file.set_reads_families(plan.reads_families && plan.allows_origins);
-  }
-}
-
 }  // namespace
 
 const RecordedPlan::SourceTopic* RecordedPlan::find_source(const std::string& name) const {
@@ -205,7 +194,9 @@ std::string layout_or_serde(const std::string& layout, const std::string& serde)
 
 std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
-  write_plan_format(plan, file);
+  file.set_format(kFormat);
+  file.set_base_format(kBaseFormat);
+  file.set_reads_families(plan.reads_families);
   file.set_application_id(plan.application_id);
   for (const RecordedPlan::SubTopology& sub_topology : plan.sub_topologies) {
     write_sub_topology(sub_topology, *file.add_sub_topologies());
@@ -263,18 +254,16 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
       !file.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Error(Errc::kCorrupt, "the recorded plan is damaged");
   }
-  if (file.format() < kFormat || file.format() > kOriginsFormat) {
-    return Error(file.format() > kOriginsFormat ? Errc::kUnsupported : Errc::kCorrupt,
+  if (file.format() < kFirstFormat || file.format() > kFormat) {
+    return Error(file.format() > kFormat ? Errc::kUnsupported : Errc::kCorrupt,
                  fmt::format("the recorded plan has format {}; formats up to {} are known",
-                             file.format(), kOriginsFormat));
+                             file.format(), kFormat));
   }
   RecordedPlan plan;
   plan.reads_families = file.format() == kFamiliesFormat || file.reads_families();
-  plan.allows_origins = file.format() == kOriginsFormat;
-  const std::uint32_t format =
+  plan.has_earlier_format = file.format() < kFormat;
+  const std::uint32_t base_format =
       file.format() >= kFamiliesFormat ? file.base_format() : file.format();
-  plan.is_ordered = format >= kOrderedFormat;
-  plan.allows_pauses = format == kPausingFormat;
   plan.application_id = file.application_id();
   for (const File::SubTopology& sub_topology : file.sub_topologies()) {
     plan.sub_topologies.push_back({strings(sub_topology.source_topics()),
@@ -299,8 +288,8 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
                           lanes.session_layout(), lanes.state_layout()});
   }
   for (const File::Repartition& one : file.repartitions()) {
-    plan.repartitions.push_back(
-        {one.topic(), one.key_layout(), one.value_layout(), one.partitions(), one.is_ordered()});
+    plan.repartitions.push_back({one.topic(), one.key_layout(), one.value_layout(),
+                                 one.partitions(), one.is_ordered() && base_format > kFirstFormat});
   }
   plan.obsolete_topics.insert(file.obsolete_topics().begin(), file.obsolete_topics().end());
   for (const File::Conversion& conversion : file.conversions()) {

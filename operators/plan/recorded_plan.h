@@ -85,20 +85,11 @@ struct RecordedPlan {
   std::set<std::string> obsolete_topics;                  // to be deleted
   std::map<std::string, std::string> conversions;         // target layout by changelog
   std::map<std::string, std::vector<std::string>> moves;  // target source topics by changelog
-  // Repartition topics and committed offsets may hold ordering data, which version 0.2 would
-  // misread. Stored as format 2, and cleared only by a reset or a downgrade.
-  bool is_ordered = false;
   // By changelog, oldest first: the layouts with Avro that some of its values may still have.
   std::map<std::string, std::vector<std::string>> earlier_layouts = {};
-  // Committed offsets may hold a paused release, whose remaining results version 0.3 would omit.
-  // Stored as format 3, which implies is_ordered and is cleared with it.
-  bool allows_pauses = false;
-  // A task reads several partitions of an input, whose cuts version 0.3 would ignore. Stored as
-  // format 4.
-  bool reads_families = false;
-  // Repartition topics and committed offsets may hold origins, which version 0.6 would ignore.
-  // Stored as format 5, which implies is_ordered and is cleared with it.
-  bool allows_origins = false;
+  bool reads_families = false;  // a task reads several partitions of an input
+  // It was read in a format that version 0.6 accepts. Plans are never written in one.
+  bool has_earlier_format = false;
   // Only for tools; a change needs no migration. Empty in plans up to version 0.4.
   OutputTypes outputs = {};
   std::map<std::string, InputUse> inputs = {};  // likewise; empty in plans up to version 0.5

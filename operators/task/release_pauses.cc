@@ -69,7 +69,7 @@ bool Piece::is_over() {
 }
 
 bool Release::may_pause() const {
-  return !is_finishing_ && !is_too_large_ && task_.is_allowed_ && !task_.is_forbidden_ &&
+  return !is_finishing_ && !is_too_large_ && !task_.is_forbidden_ &&
          (pauses_in_records_ || std::ranges::count(nodes_, task_.driven_) != 0);
 }
 

@@ -129,8 +129,6 @@ class ReleasePauses {
   void resume();
   // Completes them in the current commit. Runs user code.
   void finish();
-  // If false, no release pauses, but one that was loaded is still continued.
-  void set_allowed(bool is_allowed) { is_allowed_ = is_allowed; }
   // No release may pause from now on.
   void forbid() { is_forbidden_ = true; }
   bool is_forbidden() const { return is_forbidden_; }
@@ -160,7 +158,6 @@ class ReleasePauses {
   Activity activity_;
   Place place_;  // of the paused results
   NodeId driven_ = kNoNode;
-  bool is_allowed_ = true;
   bool is_forbidden_ = false;
 };
 

@@ -37,7 +37,6 @@ Task::Task(TaskParts parts)
       retry_(parts_.outages, "task " + task_id_),
       release_pauses_(context_, store_bounds_, times_),
       idle_(parts_.idle_advance_ms) {
-  release_pauses_.set_allowed(parts_.allows_pauses);
   context_.set_serdes(parts_.serdes);
   context_.set_repartition_values(parts_.repartition_values);
   parts_.place.plan = &*parts_.plan;
@@ -87,10 +86,9 @@ void Task::make_order() {
       parts_.id.sub_topology);
   order_ = std::make_unique<TaskOrder>(
       fifos_, context_.late_records(),
-      TaskOrder::Options{part.holds, part.releases, part.shares_time, writer, part.converges,
-                         parts_.allows_origins && part.has_origins
-                             ? std::optional(Origins(part.upstream.size()))
-                             : std::nullopt});
+      TaskOrder::Options{
+          part.holds, part.releases, part.shares_time, writer, part.converges,
+          part.has_origins ? std::optional(Origins(part.upstream.size())) : std::nullopt});
   release_pauses_.set_stamper(order_->stamper());
   if (part.releases) {
     release_schedule_ = std::make_unique<ReleaseSchedule>(

@@ -65,8 +65,6 @@ struct TaskParts {
   // How far ahead of the clock the task's topics accept timestamps; nullopt if it has no use for time.
   std::optional<std::int64_t> ahead_max_ms = {};
   TaskWarnings* warnings = nullptr;  // null: none are logged
-  bool allows_pauses = true;         // every possible next owner can continue a paused release
-  bool allows_origins = true;        // every possible reader sorts by them
   // Takes the dead letter of a record that stops the task, whose transaction is aborted. Null: `sink`.
   RecordSink* fatal_letters = nullptr;
   NodeFactories factories = {};  // they replace those of the plan

@@ -30,9 +30,7 @@ void TieWatch::observe(std::span<const RecordView> records, std::span<const Plac
                std::exchange(warnings_, nullptr)->is_first(user_)) {
       WEIR_WARN(
           "{} receives simultaneous records for one key from several partitions, in the order of "
-          "those partitions; after a rolling upgrade from 0.6, stop all instances and start them "
-          "again; "
-          "otherwise use keys that differ in their first 40 bytes, or call "
+          "those partitions; use keys that differ in their first 40 bytes, or call "
           "repartition({{.partitions = 1}}) before the operator that emits them "
           "event_time={}",
           operator_text(plan_->nodes[user_]), event_time_text(place.stamp.time));

@@ -26,9 +26,6 @@ bool has_finished_records_above(const CommittedOffset& committed) {
 }  // namespace
 
 Result<bool> has_paused_release(Backend& log, const RecordedPlan& plan) {
-  if (!plan.allows_pauses) {
-    return false;
-  }
   WEIR_TRY_ASSIGN(const auto offsets, log.admin().group_offsets(plan.application_id));
   return std::ranges::any_of(offsets, [](const PartitionOffset& offset) {
     return progress_of(offset.second).has_paused_release;

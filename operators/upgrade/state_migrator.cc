@@ -525,10 +525,6 @@ Status StateMigrator::apply(const Migration& migration, RecordedPlan next,
   WEIR_TRY(note_grown_inputs(next));
   assign_generations(migration, next);
   keep_earlier_layouts(migration, next);
-  next.allows_pauses = next.allows_pauses || recorded_.allows_pauses;
-  next.allows_origins = next.allows_origins || recorded_.allows_origins;
-  next.is_ordered =
-      next.is_ordered || recorded_.is_ordered || next.allows_pauses || next.allows_origins;
   next.obsolete_topics = optional_topics(recorded_);
   for (const std::string& topic : optional_topics(next)) {
     next.obsolete_topics.erase(topic);

@@ -33,7 +33,7 @@ class Released(support.Case):
         self.unpack("0.1")
         self.weir("produce", "word-count-counts-repartition", "--parse-key", stdin=b"the\tthe\n")
         self.assertEqual(self.word_count("--text", "-", "--top", "1", stdin=b"the\n"), b"692\tthe\n")
-        self.assertEqual(self.plan_format("word-count"), 1)
+        self.assertEqual(self.plan_format("word-count"), 5)
 
     def test_0_2_continues_with_its_unread_records(self):
         self.unpack("0.2")

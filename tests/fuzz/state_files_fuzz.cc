@@ -34,11 +34,12 @@ void fuzz_position_message(ByteView bytes) {
 }
 
 void fuzz_plan(ByteView bytes) {
-  const auto plan = weir::internal::decode_recorded_plan(bytes);
+  auto plan = weir::internal::decode_recorded_plan(bytes);
   if (plan.ok()) {
     const auto again =
         weir::internal::decode_recorded_plan(weir::internal::encode_recorded_plan(*plan));
     WEIR_ASSERT(again.ok());
+    plan->has_earlier_format = false;
     WEIR_ASSERT(*again == *plan);
   }
 }

@@ -296,6 +296,26 @@ TEST(RecordedPlan, HasTheDocumentedFieldNumbers) {
   EXPECT_EQ(read->application_id, "wc");
 }
 
+// Field 1 (format) = 5, field 14 (base format) = 3, field 17 (reads families) = true.
+TEST(RecordedPlan, IsAlwaysWrittenInFormat5) {
+  RecordedPlan plan;
+  EXPECT_EQ(encode_recorded_plan(plan), "\x08\x05\x70\x03");
+  plan.reads_families = true;
+  EXPECT_EQ(encode_recorded_plan(plan), "\x08\x05\x70\x03\x88\x01\x01");
+}
+
+// Field 7 is a repartition topic, whose field 5 (is ordered) is true.
+TEST(RecordedPlan, ReadsEarlierFormats) {
+  const std::string ordered = "\x3a\x02\x28\x01";
+  EXPECT_FALSE(decode_recorded_plan("\x08\x01" + ordered).value().repartitions.at(0).is_ordered);
+  EXPECT_TRUE(decode_recorded_plan("\x08\x02" + ordered).value().repartitions.at(0).is_ordered);
+
+  const RecordedPlan grown = decode_recorded_plan("\x08\x04\x70\x03" + ordered).value();
+  EXPECT_TRUE(grown.repartitions.at(0).is_ordered);
+  EXPECT_TRUE(grown.reads_families);
+  EXPECT_TRUE(grown.has_earlier_format);
+}
+
 TEST(RecordedPlan, RefusesDamageAndNewerFormats) {
   EXPECT_EQ(decode_recorded_plan("\xff\xff\xff").error().code(), Errc::kCorrupt);
   EXPECT_EQ(decode_recorded_plan(std::string_view("\x08\x06", 2)).error().code(),

@@ -260,17 +260,16 @@ TEST_F(GrownInputs, AreJoinedOnlyIfTheyOnceHadEquallyManyPartitions) {
   EXPECT_EQ(world_.partitions("wc-rows-changelog"), 2);
 }
 
-TEST_F(GrownInputs, LockOutVersionsThatWouldIgnoreTheCuts) {
+TEST_F(GrownInputs, RecordThatTasksReadFamilies) {
   ASSERT_TRUE(succeeds(start(final_counts())));
   step(20);
   const internal::RecordedPlan before = recorded();
   grow_in_order("in", 2);
   step(20);
 
-  // Field 1 is the format, of which version 0.3 knows 1 to 3.
   internal::RecordedPlan after = recorded();
-  EXPECT_EQ(internal::encode_recorded_plan(before).substr(0, 2), "\x08\x03");
-  EXPECT_EQ(internal::encode_recorded_plan(after).substr(0, 2), "\x08\x04");
+  EXPECT_FALSE(before.reads_families);
+  EXPECT_TRUE(after.reads_families);
   after.reads_families = false;
   EXPECT_TRUE(after == before);
 }

@@ -1,14 +1,16 @@
-#include "tests/operators/support/embedded_log_world.h"
+#include "operators/commit/state_directory.h"
+#include "operators/upgrade/plan_registry.h"
+#include "tests/operators/support/shared_log_world.h"
 #include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
+#include <weir/operators/application_state.h>
 #include <weir/runtime/commit_metadata.h>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-// Instances with and without event-time order in one group. One in arrival order has the client id
-// of version 0.2, and writes the same records, offsets and plan.
+// Instances with and without event-time order in one group, and instances of earlier releases.
 namespace weir::test::ordering_upgrade_test {
 namespace {
 
@@ -48,6 +50,7 @@ Topology two_stages() {
 class OrderingUpgrade : public ::testing::Test {
  protected:
   OrderingUpgrade() {
+    world_.claims_to_be_shared = false;
     world_.create("in", kPartitions);
     world_.create("out", 1);
     options_.processing_guarantee = "exactly_once_v2";
@@ -97,11 +100,15 @@ class OrderingUpgrade : public ::testing::Test {
     const std::vector<Text> values = world_.visible("out");
     return values.empty() ? "" : values.back();
   }
-  // Field 1 of the plan file, which is all that version 0.2 looks at before it refuses.
-  int format(const Text& name) {
-    const Text bytes = read_file(world_.files, "/" + name + "/a/plan.binpb").value();
-    EXPECT_EQ(bytes.at(0), '\x08');
-    return bytes.at(1);
+  // The result once it has `size` letters, or after a minute.
+  Text await_result(std::size_t size) {
+    for (int i = 0; i < 60 && result().size() < size; ++i) {
+      step(10);
+    }
+    return result();
+  }
+  bool is_ordered(const Text& name) {
+    return !read_application_plan(world_.files, {"/" + name, "a"}).value().ordered_topics.empty();
   }
   // Whether an offset has metadata that is not in the format of Kafka Streams.
   bool has_ordering_progress() const {
@@ -113,7 +120,7 @@ class OrderingUpgrade : public ::testing::Test {
 
   testing::CapturedLog log_;
   Topology topology_ = concatenation();
-  EmbeddedLogWorld world_;
+  SharedLogWorld world_;
   AppOptions options_ = world_.options("a");
   std::map<Text, std::unique_ptr<App>> apps_;
 };
@@ -123,7 +130,7 @@ Text sorted(Text text) {
   return text;
 }
 
-TEST_F(OrderingUpgrade, StartsWhenTheLastOlderMemberHasLeft) {
+TEST_F(OrderingUpgrade, StartsWhenTheLastMemberInArrivalOrderHasLeft) {
   start("old", "arrival");
   step(10);
   start("new", "event_time");
@@ -131,14 +138,14 @@ TEST_F(OrderingUpgrade, StartsWhenTheLastOlderMemberHasLeft) {
   produce("abcdefgh");
   step(10);
   EXPECT_EQ(sorted(result()), "abcdefgh");
-  EXPECT_EQ(format("new"), 1);
+  EXPECT_FALSE(is_ordered("new"));
   EXPECT_FALSE(has_ordering_progress());
   EXPECT_THAT(log_.text(), HasSubstr("arrival order until a member"));
 
   const Text before = result();
   stop("old");
   step(10);
-  EXPECT_EQ(format("new"), 2);
+  EXPECT_TRUE(is_ordered("new"));
   produce("ijklmnop");
   step(10);
   EXPECT_EQ(result(), before + "ijklmnop");
@@ -147,17 +154,17 @@ TEST_F(OrderingUpgrade, StartsWhenTheLastOlderMemberHasLeft) {
 TEST_F(OrderingUpgrade, UnreadRecordsOfAnOlderVersionComeFirst) {
   run_first_stage("arrival", "abcd");
   ASSERT_EQ(result(), "");
-  EXPECT_EQ(format("x"), 1);
+  EXPECT_FALSE(is_ordered("x"));
 
   produce("efghijkl");
   start("x", "event_time");
   step(20);
   EXPECT_EQ(sorted(result().substr(0, 4)), "abcd");
   EXPECT_EQ(result().substr(4), "efghijkl");
-  EXPECT_EQ(format("x"), 2);
+  EXPECT_TRUE(is_ordered("x"));
 }
 
-TEST_F(OrderingUpgrade, AMemberInArrivalOrderStallsNobodyAndKeepsTheFormat) {
+TEST_F(OrderingUpgrade, AMemberInArrivalOrderStallsNobody) {
   start("x", "event_time");
   produce("abcd");
   step(20);
@@ -166,32 +173,77 @@ TEST_F(OrderingUpgrade, AMemberInArrivalOrderStallsNobodyAndKeepsTheFormat) {
   produce("efgh");
   step(20);
   EXPECT_EQ(sorted(result()), "abcdefgh");
-  EXPECT_EQ(format("x"), 2);
-  EXPECT_EQ(format("y"), 2);
 }
 
-TEST_F(OrderingUpgrade, OriginsBeginWhenAnInstanceStartsAlone) {
+TEST_F(OrderingUpgrade, OriginsBeginInARollingDeployment) {
   topology_ = two_stages();
   start("old", "arrival");
   step(10);
-  start("new", "event_time");
+  start("x", "event_time");
+  start("y", "event_time");
   step(10);
-  EXPECT_EQ(format("new"), 1);
   stop("old");
-  stop("new");
+  step(50);
+  ASSERT_TRUE(is_ordered("x") && is_ordered("y"));
 
-  start("new", "event_time");
   produce("abcd");
-  step(30);
-  EXPECT_EQ(result(), "a2a1b2b1c2c1d2d1");
-  EXPECT_EQ(format("new"), 5);
+  EXPECT_EQ(await_result(16), "a2a1b2b1c2c1d2d1");
 }
 
-TEST_F(OrderingUpgrade, APlanWithoutOrderedTopicsKeepsFormat1) {
-  world_.create("lines", 1);
-  world_.create("word-counts", 1);
-  ASSERT_TRUE(succeeds(world_.make_app(word_count(), options_)->start()));
-  EXPECT_EQ(format("state"), 1);
+// A running instance whose plan in the log is what an earlier release records.
+class EarlierInstance : public OrderingUpgrade {
+ protected:
+  EarlierInstance() { world_.claims_to_be_shared = true; }
+
+  void run_as_release(int release) {
+    start("old", "event_time");
+    produce("abcd");
+    step(30);
+    internal::RecordedPlan plan = *internal::read_plan_file(world_.files, "/old/a").value();
+    if (release < 7) {
+      plan.stores.at(0).row_lifetime_ms = 0;
+    }
+    Text bytes = encode_recorded_plan(plan);
+    bytes.at(1) = 2;  // field 1, the format
+    world_.append({internal::kPlansTopic, PartitionId(0)}, "plan/a", bytes, world_.clock.now());
+  }
+  Status try_start() {
+    options_.state_dir = "/refused";
+    return world_.make_app(topology_, options_)->start();
+  }
+  bool has_earlier_format() {
+    internal::PlanRegistry registry(*world_.backend, "a");
+    EXPECT_TRUE(succeeds(registry.load()));
+    return registry.plan("a").value()->has_earlier_format;
+  }
+};
+
+TEST_F(EarlierInstance, OfRelease6MustStopFirst) {
+  run_as_release(6);
+  const Status refused = try_start();
+  ASSERT_FALSE(refused.ok());
+  EXPECT_EQ(refused.error().code(), Errc::kLocked);
+  EXPECT_THAT(refused.error().message(), HasSubstr("Weir 0.6 or earlier"));
+  EXPECT_THAT(refused.error().message(), HasSubstr("Stop all instances"));
+  EXPECT_TRUE(has_earlier_format());
+
+  stop("old");
+  start("new", "event_time");
+  produce("efgh");
+  EXPECT_EQ(await_result(8), "abcdefgh");
+  EXPECT_FALSE(has_earlier_format());
+}
+
+TEST_F(EarlierInstance, OfRelease7IsReplacedWhileItRuns) {
+  run_as_release(7);
+  start("new", "event_time");
+  EXPECT_FALSE(has_earlier_format());
+  step(30);
+  produce("efgh");
+  step(30);
+  stop("old");
+  produce("ijkl");
+  EXPECT_EQ(await_result(12), "abcdefghijkl");
 }
 
 // The instance that does not run the reader of the key is paused.
