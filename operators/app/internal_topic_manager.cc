@@ -4,7 +4,7 @@
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/migrate/earlier_instances.h"
-#include "operators/optimize/partial_aggregates.h"
+#include "operators/migrate/partial_aggregates.h"
 #include "operators/plan/input_uses.h"
 #include "operators/plan/order_plan.h"
 #include "operators/plan/row_lifetime.h"

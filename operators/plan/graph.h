@@ -42,6 +42,11 @@ inline bool any_node(const Plan& plan, const std::vector<NodeId>& ids, const Nod
   return std::ranges::any_of(ids, [&](NodeId id) { return test(plan.nodes[id]); });
 }
 
+// Whether the operator keeps its windows in this store.
+inline bool has_windows_in(const PlanNode& node, std::string_view store) {
+  return node.windows != nullptr && !node.stores.empty() && node.stores.front() == store;
+}
+
 inline bool contains(const std::vector<NodeId>& ids, NodeId id) {
   return std::ranges::find(ids, id) != ids.end();
 }

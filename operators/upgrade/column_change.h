@@ -14,7 +14,7 @@ struct RecordedState;
 // A column as a recorded plan describes it. Each distinct count is one.
 struct RecordedColumn {
   std::string kind;                    // such as "mean" or "distinct string"
-  std::optional<ColumnMember> member;  // unknown in plans up to version 0.5
+  std::optional<ColumnMember> member;  // nullopt if it was not recorded
   std::size_t distinct_call = 0;       // the number of its count_distinct() call
 
   bool has_state() const;

@@ -163,7 +163,7 @@ Status MigrationPlanner::add_state(const RecordedState& state) {
       before_.obsolete_topics.contains(state.changelog) ||
       std::ranges::count(states_of(before_), state.changelog, &RecordedState::changelog) > 0;
   if (changelog && !is_vacated) {
-    // Version 0.1 wrote it, and its plan is lost or no longer names it.
+    // The plan that described it is lost, or no longer names it.
     const bool has_changed_type =
         state.layout.value.find('@') != std::string::npos ||
         std::ranges::count(parts_.plan.upgrades, state.name, &StateUpgrade::name) > 0;
@@ -267,7 +267,7 @@ Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
   if (is_same_data && partitions == 0) {
     return check_empty_start(after);  // it has been waiting for its input
   }
-  // Version 0.1 let lanes run on a recreated input with fewer partitions than their changelog.
+  // Lanes that have run on fewer partitions than their changelog has keep their state in place.
   const bool was_oversized =
       before.is_lanes && before.tasks == after.tasks && after.tasks < partitions;
   if (is_same_data && (!state.redistributes || was_oversized)) {

@@ -1,5 +1,7 @@
 #include "operators/upgrade/plan_comparison.h"
 
+#include "operators/migrate/earlier_plans.h"
+
 #include <weir/operators/internal/row_states.h>
 #include <weir/state/layout_compatibility.h>
 
@@ -15,20 +17,13 @@ namespace {
 // A type as a plan describes it.
 struct RecordedType {
   std::string serde;
-  std::string layout;  // empty in plans of version 0.1
+  std::string layout;  // empty if it was not recorded
 
   const std::string& text() const { return layout.empty() ? serde : layout; }
 
   bool matches(const RecordedType& current) const {
-    if (!layout.empty()) {
-      return is_same_layout(layout, current.layout);
-    }
-    // Version 0.1 had no declared versions, and a name like "bool" was a program's own serde.
-    const bool existed =
-        current.layout == named_layout(current.serde) || current.layout.starts_with("aggregate<") ||
-        current.layout.starts_with("protobuf<") || current.layout.starts_with("json<");
-    return serde.empty() ||
-           (serde == current.serde && existed && current.layout.find('@') == std::string::npos);
+    return layout.empty() ? matches_serde_name(serde, current.serde, current.layout)
+                          : is_same_layout(layout, current.layout);
   }
 
   // JSON with known members matches only exactly, so that converted values are not converted again.
@@ -373,7 +368,7 @@ class PlanComparison {
     return upgrade == nullptr ? value_conflict(state, next) : "";
   }
 
-  // Version 0.1 recorded no types for repartition topics; those of the reader's state are a proxy.
+  // If a repartition topic has no recorded types, those of the reader's state are a proxy.
   bool has_reader_changed_type(const std::string& topic) const {
     return std::ranges::any_of(old_states_, [&](const RecordedState& state) {
       const RecordedState* next = successor(state);

@@ -20,7 +20,7 @@ struct RecordedState {
   std::string name;
   bool is_lanes = false;
   std::string changelog;
-  RecordLayout serdes;  // serde names, which are all that version 0.1 recorded
+  RecordLayout serdes;  // serde names, which are compared if no layout was recorded
   RecordLayout layout;
   std::string group;
   std::vector<std::string> sources;

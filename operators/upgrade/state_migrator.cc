@@ -4,6 +4,7 @@
 #include "operators/commit/lane_map_topic.h"
 #include "operators/instances/peers.h"
 #include "operators/instances/tasks_topic.h"
+#include "operators/migrate/earlier_plans.h"
 
 #include <weir/operators/internal/hidden_group.h>
 #include <weir/operators/internal/session_families.h>
@@ -40,23 +41,6 @@ std::set<std::string> optional_topics(const RecordedPlan& plan) {
 }
 
 namespace {
-
-// Version 0.1 did not list repartition topics: they are those that only the application writes.
-Status infer_repartitions(Admin& admin, RecordedPlan& plan) {
-  for (const RecordedPlan::SubTopology& reader : plan.sub_topologies) {
-    for (const std::string& name : reader.source_topics) {
-      const auto writes_it = [&](const auto& writer) {
-        return std::ranges::count(writer.sink_topics, name) > 0;
-      };
-      if (plan.find_source(name) == nullptr && plan.find_repartition(name) == nullptr &&
-          std::ranges::any_of(plan.sub_topologies, writes_it)) {
-        WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(admin, name));
-        plan.repartitions.push_back({name, "", "", topic ? topic->partitions : 0});
-      }
-    }
-  }
-  return {};
-}
 
 // Errors: kLocked if a transaction is open in a changelog or repartition topic of the plan.
 Status check_no_open_transaction(Admin& admin, const RecordedPlan& plan) {
@@ -106,7 +90,7 @@ Status StateMigrator::load() {
   if (!std::exchange(has_loaded_, true)) {
     WEIR_TRY(abort_open_transactions());
   }
-  return infer_repartitions(log_.admin(), recorded_);
+  return complete_plan(log_.admin(), recorded_);
 }
 
 Status StateMigrator::clear_checkpoints(const std::string& changelog) {

@@ -1,4 +1,4 @@
-#include "operators/optimize/partial_aggregates.h"
+#include "operators/migrate/partial_aggregates.h"
 
 #include "operators/plan/graph.h"
 #include "operators/plan/order_plan.h"
