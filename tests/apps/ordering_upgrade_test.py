@@ -1,4 +1,4 @@
-"""Applications of earlier releases meet event-time order, and return to the format of 0.2."""
+"""Applications of earlier releases meet event-time order."""
 import json
 import pathlib
 import shutil
@@ -33,7 +33,7 @@ class Released(support.Case):
         self.unpack("0.1")
         self.weir("produce", "word-count-counts-repartition", "--parse-key", stdin=b"the\tthe\n")
         self.assertEqual(self.word_count("--text", "-", "--top", "1", stdin=b"the\n"), b"692\tthe\n")
-        self.assertEqual(self.plan_format("word-count"), 1)
+        self.assertEqual(self.plan_format("word-count"), 5)
 
     def test_0_2_continues_with_its_unread_records(self):
         self.unpack("0.2")
@@ -41,22 +41,6 @@ class Released(support.Case):
         self.assertEqual(self.revenue(), {"north": "19.99", "south": "5.25"})
         self.assertEqual(self.plan_format("orders"), 5)
         self.assertEqual(self.revenue(payments=PAYMENT), {"north": "19.99", "south": "10.50"})
-
-    def test_a_downgrade_needs_a_drained_application(self):
-        self.unpack("0.2")
-        self.assertIn(b"already has format 1", self.weir("app", "downgrade", "orders"))
-        self.revenue(payments=PAYMENT)
-        self.leave_unread()
-        self.weir("app", "downgrade", "orders", "--execute", code=1)
-        self.assertIn("orders-by-customer-repartition has unread records", self.stderr)
-        self.revenue()
-        self.assertEqual(json.loads(self.weir("app", "downgrade", "orders", "-o", "json")),
-                         {"application": "orders", "needsDowngrade": True, "executed": False})
-        self.assertEqual(self.plan_format("orders"), 5)
-        self.weir("app", "downgrade", "orders", "--execute")
-        self.assertEqual(self.plan_format("orders"), 1)
-        self.assertEqual(self.revenue("--config", "weir.repartition.order=arrival"),
-                         {"north": "19.99", "south": "10.50"})
 
     def test_describe_shows_event_time_and_what_a_task_waits_for(self):
         self.unpack("0.2")
@@ -71,7 +55,7 @@ class Released(support.Case):
         self.assertEqual((task["task"], task["eventTime"]), ("0_1", ELEVEN))
         self.assertEqual((task["waitsFor"]["topic"], task["waitsFor"]["unreadOffsets"]), ("payments", 3))
 
-    def test_describe_and_downgrade_work_through_the_kafka_protocol(self):
+    def test_describe_works_through_the_kafka_protocol(self):
         self.unpack("0.2")
         self.revenue(payments=PAYMENT)
         tasks = json.loads(self.weir("app", "describe", "orders", "-o", "json"))["tasks"]
@@ -86,6 +70,3 @@ class Released(support.Case):
                                              timeout=support.TIMEOUT).stdout)
 
         self.assertEqual(run("describe", "orders")["tasks"], tasks)
-        self.assertTrue(run("downgrade", "orders", "--execute")["needsDowngrade"])
-        self.assertFalse(run("downgrade", "orders")["needsDowngrade"])
-        self.assertEqual(self.plan_format("orders"), 1)
