@@ -125,9 +125,6 @@ KeyPlacement key_placement_of(const TopicImage& topic) {
 Result<std::vector<MetadataRecord>> plan_announcement(const MetadataImage& image,
                                                       const TopicImage& topic,
                                                       std::int32_t partitions) {
-  if (const Status allowed = image.features().require_0_4("grow it in order"); !allowed.ok()) {
-    return growth_refusal(topic, partitions, allowed.error().message());
-  }
   WEIR_TRY_ASSIGN(weir::internal::TopicGrowth growth, growth_of(topic.config));
   if (const std::string obstacle = obstacle_to_order(growth, topic.partitions, partitions);
       !obstacle.empty()) {

@@ -265,8 +265,7 @@ Status LocalController::alter_topic(const std::string& name, const TopicConfig& 
   // No partition may open with settings that are about to change.
   const MutexLock opening(logs_.open_mutex());
   WEIR_TRY_ASSIGN(const TopicImage topic, begin_topic_change(name, "change the settings of"));
-  WEIR_TRY_ASSIGN(const std::vector<MetadataRecord> records,
-                  plan_topic_change(cache_.features(), topic, set, remove));
+  WEIR_TRY_ASSIGN(const std::vector<MetadataRecord> records, plan_topic_change(topic, set, remove));
   if (records.empty()) {
     return {};
   }

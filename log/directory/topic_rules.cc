@@ -139,21 +139,6 @@ Status check_config_change(const TopicImage& topic, const TopicConfig& set,
   return parse_topic_settings(topic.name, judged, std::move(problems)).status();
 }
 
-// An older node that cannot parse one setting of a topic ignores all of them.
-Status check_nodes_understand(const Features& features, const std::string& topic,
-                              const TopicConfig& set) {
-  const Result<TopicSettings> parsed = parse_topic_settings(topic, set);
-  Status allowed;
-  if (set.contains(weir::internal::kKeyHashSetting)) {
-    allowed = features.require_0_4(fmt::format("set weir.key.hash of topic {}", topic));
-  } else if (parsed.ok() && parsed->remote_storage_enable) {
-    allowed = features.require_0_3(fmt::format("enable tiered storage for topic {}", topic));
-  } else if (set.contains("weir.restored.ms")) {
-    allowed = features.require_0_3(fmt::format("set weir.restored.ms of topic {}", topic));
-  }
-  return allowed.ok() ? Status() : Error(Errc::kInvalidConfig, allowed.error().message());
-}
-
 }  // namespace
 
 TopicDescription description_of(const TopicImage& topic) {
@@ -247,7 +232,6 @@ PlannedRecords plan_topic_creation(const MetadataImage& image, const TopicSpec& 
                                    const Uuid& id, const PartitionPlacement& place) {
   WEIR_TRY(check_topic_spec(spec));
   WEIR_TRY(check_name_is_free(image, spec.name));
-  WEIR_TRY(check_nodes_understand(image.features(), spec.name, spec.config));
   WEIR_TRY(check_tiering_change(spec.name, {},
                                 with_defaults(spec.name, spec.config, image.topic_defaults())));
   WEIR_TRY_ASSIGN(const std::vector<PartitionImage> partitions, place(spec.partitions));
@@ -323,10 +307,9 @@ PlannedRecords plan_topic_deletion(const TopicImage& topic) {
   return records;
 }
 
-PlannedRecords plan_topic_change(const Features& features, const TopicImage& topic,
-                                 const TopicConfig& set, const std::vector<std::string>& remove) {
+PlannedRecords plan_topic_change(const TopicImage& topic, const TopicConfig& set,
+                                 const std::vector<std::string>& remove) {
   WEIR_TRY(check_config_change(topic, set, remove));
-  WEIR_TRY(check_nodes_understand(features, topic.name, set));
   TopicConfig after = changed_config(topic, set, remove);
   after.merge(topic.inherited_config());
   WEIR_TRY(check_tiering_change(topic.name, topic.config, after));

@@ -52,8 +52,8 @@ PlannedRecords plan_growth_adoption(const TopicImage& topic, std::int32_t partit
 PlannedRecords plan_topic_deletion(const TopicImage& topic);
 // Empty if nothing changes. Stored settings are not validated again: they may come from a newer
 // version, and must remain removable. Errors: kInvalidConfig with all problems.
-PlannedRecords plan_topic_change(const Features& features, const TopicImage& topic,
-                                 const TopicConfig& set, const std::vector<std::string>& remove);
+PlannedRecords plan_topic_change(const TopicImage& topic, const TopicConfig& set,
+                                 const std::vector<std::string>& remove);
 // The topic's own settings after that change.
 TopicConfig changed_config(const TopicImage& topic, const TopicConfig& set,
                            const std::vector<std::string>& remove);

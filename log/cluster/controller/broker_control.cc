@@ -34,9 +34,9 @@ ControllerResult BrokerControl::register_node(Registration request, MonotonicTim
   if (id < 0 || node.directory.is_zero() || node.endpoints.empty()) {
     return {error::kInvalidRequest, "a registration needs a node id, a directory and an address"};
   }
-  if (ControllerResult checked = features_.check_support(id, request.weir_level_max);
-      !checked.ok()) {
-    return checked;
+  // This also stops the controller's own node if a later release has raised the level.
+  if (const std::int16_t level = state_.image().weir_level(); request.weir_level_max < level) {
+    return {error::kUnsupportedVersion, outdated_node_text(id, request.weir_level_max, level)};
   }
   if (const BrokerImage* found = state_.image().broker(id)) {
     const BrokerImage present = *found;
@@ -70,7 +70,6 @@ ControllerResult BrokerControl::register_node(Registration request, MonotonicTim
   state_.unfit_of(id).clear();
   sessions_.end(id);
   sessions_.touch(id);
-  features_.note_support(id, request.weir_level_max);
   return {};
 }
 
@@ -106,7 +105,6 @@ Verdict BrokerControl::heartbeat(Heartbeat beat, MonotonicTime now) {
   if (ControllerResult checked = check_epoch(beat.node, beat.broker_epoch); !checked.ok()) {
     return {std::move(checked)};
   }
-  features_.note_support(beat.node, beat.weir_level_max);
   const bool is_fenced = state_.image().broker(beat.node)->fenced;
   const bool is_stopping = state_.image().broker(beat.node)->in_controlled_shutdown;
   if (is_fenced && is_stopping) {
@@ -237,7 +235,6 @@ ControllerResult BrokerControl::unregister_node(NodeId node, CallFlags flags) {
     state_.notify(Notice::Kind::kInfo, fmt::format("node unregistered node={}", node));
     state_.unfit_of(node).clear();
     sessions_.end(node);
-    features_.upgrade_if_possible();
   }
   return {};
 }

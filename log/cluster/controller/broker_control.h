@@ -2,7 +2,6 @@
 
 #include "log/cluster/controller/broker_sessions.h"
 #include "log/cluster/controller/controller_state.h"
-#include "log/cluster/controller/feature_control.h"
 
 namespace weir::log::control {
 
@@ -11,7 +10,7 @@ struct Registration {
   // The registration that this one replaces. A dead incarnation cannot know that of its successor.
   std::int64_t replaced_broker_epoch = -1;
   std::int64_t clean_shutdown_epoch = -1;
-  std::int16_t weir_level_max = 0;
+  std::int16_t weir_level_max = kWeirLevel;
 };
 
 struct Heartbeat {
@@ -21,7 +20,6 @@ struct Heartbeat {
   Offset metadata_offset;
   bool wants_shutdown = false;
   std::set<TopicPartition> unfit = {};
-  std::int16_t weir_level_max = 0;
 };
 
 struct Verdict {
@@ -53,7 +51,6 @@ class BrokerControl {
   // Shortly after the controller's start: the voters that are about to become active. New
   // partitions should wait for them.
   NodeIds starting_voters() const;
-  FeatureControl& features() { return features_; }
 
  private:
   enum class Loss { kPageCache, kDisk };
@@ -67,7 +64,6 @@ class BrokerControl {
 
   ControllerState& state_;
   BrokerSessions sessions_;
-  FeatureControl features_{state_};
   const MonotonicTime started_;
 };
 

@@ -3,6 +3,7 @@
 #include "log/cluster/controller/partition_control.h"
 #include "log/cluster/controller/reassignment.h"
 #include "log/cluster/controller/topic_control.h"
+#include "log/format/metadata/setting_changes.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -152,7 +153,11 @@ struct Execution {
       }
       wanted.push_back(*std::move(record));
     }
-    return answer_of(active.brokers().features().change_settings(wanted, flags));
+    Result<std::vector<MetadataRecord>> records = plan_setting_changes(state.image(), wanted);
+    if (!records.ok()) {
+      return answer_of({error::kInvalidRequest, records.error().message()});
+    }
+    return answer_of(state.write_atomically(std::move(records).value(), flags));
   }
 
   ControllerAnswer run(const protocol::ReassignCall& body) const {

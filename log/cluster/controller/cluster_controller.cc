@@ -4,6 +4,7 @@
 #include "log/cluster/controller/partition_control.h"
 #include "log/cluster/controller/reassignment.h"
 #include "log/directory/kafka_files.h"
+#include "log/format/metadata/setting_changes.h"
 
 namespace weir::log::control {
 
@@ -18,6 +19,10 @@ ClusterController::ClusterController(ControllerSettings settings, MetadataImage 
       return !std::holds_alternative<FeatureLevelMetadataRecord>(record);
     });
     state_.write_atomically(std::move(levels));
+  }
+  // No node can be too old for it, because the handshake refuses those.
+  if (std::vector<MetadataRecord> raised = plan_weir_level(state_.image()); !raised.empty()) {
+    state_.write_atomically(std::move(raised));
   }
   // This also takes the fenced node of a directory that has just become a cluster out of its ISRs.
   state_.for_each_partition(

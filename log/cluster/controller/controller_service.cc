@@ -20,8 +20,7 @@ control::ControllerSettings controller_settings(const NodeContext& context,
       .replication_factor = config.default_replication_factor(),
       .offsets_partitions = context.directory.options().offsets_partitions,
       .transaction_partitions = context.directory.options().transaction_partitions,
-      .seed = context.seed ^ (static_cast<std::uint64_t>(status.epoch.value()) << 32U),
-      .upgrades_features = config.upgrades_features};
+      .seed = context.seed ^ (static_cast<std::uint64_t>(status.epoch.value()) << 32U)};
   for (const QuorumStatus::Member& member : status.members) {
     if (member.is_voter) {
       settings.voters.push_back(member.id);
@@ -171,7 +170,6 @@ void ControllerService::handle(const Peer& from, const protocol::NodeRegistratio
 void ControllerService::handle(const Peer& from, const protocol::NodeHeartbeat& message) {
   control::Heartbeat beat{from.id, message.broker_epoch, message.sequence,
                           Offset(message.metadata_offset), message.wants_shutdown};
-  beat.weir_level_max = message.weir_level_max;
   for (const auto& name : message.unfit) {
     beat.unfit.insert({name.topic, PartitionId(name.partition)});
   }

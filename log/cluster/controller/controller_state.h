@@ -25,7 +25,6 @@ struct ControllerSettings {
   std::int32_t transaction_partitions = 50;
   NodeIds voters = {};
   std::uint64_t seed = 0;
-  bool upgrades_features = true;
 };
 
 struct CallFlags {

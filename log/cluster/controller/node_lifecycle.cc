@@ -1,5 +1,6 @@
 #include "log/cluster/controller/node_lifecycle.h"
 
+#include "log/format/metadata/features.h"
 #include "log/format/protocol/controller_messages.h"
 
 #include <weir/runtime/logger.h>
@@ -110,7 +111,7 @@ void NodeLifecycle::send_registration() {
                                      context_.directory.metadata_store().clean_shutdown_epoch(),
                                      context_.config.rack,
                                      {}};
-  message.weir_level_max = context_.config.weir_level_max;
+  message.weir_level_max = kWeirLevel;
   std::vector<Endpoint> endpoints = context_.config.client_endpoints;
   endpoints.push_back(context_.config.node_endpoint);
   for (const Endpoint& endpoint : endpoints) {
@@ -131,7 +132,6 @@ void NodeLifecycle::send_heartbeat() {
                                   has_joined_ ? quorum_.applied_offset().value() : -1,
                                   phase_ == Phase::kMovingLeaders,
                                   {}};
-  message.weir_level_max = context_.config.weir_level_max;
   message.has_full_disk = !context_.directory.write_status().ok();
   if (message.has_full_disk) {  // its leaderships move, and it may be unable to store that change
     context_.lease->assure_until(

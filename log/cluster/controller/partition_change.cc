@@ -85,7 +85,7 @@ bool PartitionChange::write_step() {
     return false;
   }
   // First, so that no node knows the new leader without knowing that offsets may be used again.
-  if (is_unclean_ && state_.image().features().has_0_3()) {
+  if (is_unclean_) {
     state_.write(new_history_of_topic(topic_));
   }
   state_.write(record());

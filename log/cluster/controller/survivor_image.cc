@@ -66,9 +66,7 @@ std::vector<MetadataRecord> SurvivorImage::records(Timestamp now) const {
   }
   all.emplace_back(ProducerIdsMetadataRecord{self_.id, latest_.broker_epoch(self_.id),
                                              latest_.next_producer_id().plus(kProducerIdsSkipped)});
-  if (latest_.features().has_0_3()) {
-    all.push_back(new_history_of_log(now));
-  }
+  all.push_back(new_history_of_log(now));
   return all;
 }
 

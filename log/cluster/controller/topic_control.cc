@@ -182,11 +182,6 @@ ControllerResult alter_topic_defaults(ControllerState& state, const TopicDefault
   if (after == before) {
     return {};
   }
-  // A node of release 0.2 would keep its own retention and min ISR.
-  if (const Status allowed = state.image().features().require_0_3("store topic defaults");
-      !allowed.ok()) {
-    return {error::kUnsupportedVersion, allowed.error().message()};
-  }
   for (const auto& [name, topic] : state.image().topics()) {
     clear_outdated_elrs(state, topic, with_defaults(name, topic.config, after));
   }
@@ -232,10 +227,6 @@ ControllerResult create_internal_topic(ControllerState& state, const std::string
   }
   if (state.image().find(name) != nullptr) {
     return {};
-  }
-  if (const Status allowed = state.image().features().require_0_3("use share groups");
-      name == kShareStateTopic && !allowed.ok()) {
-    return {error::kUnsupportedVersion, allowed.error().message()};
   }
   const std::int32_t partitions = name == kTransactionTopic
                                       ? state.settings().transaction_partitions
@@ -295,7 +286,7 @@ ControllerResult alter_topic(ControllerState& state, const std::string& name,
   if (altered == nullptr) {
     return unknown_topic(name);
   }
-  PlannedRecords records = plan_topic_change(state.image().features(), *altered, set, remove);
+  PlannedRecords records = plan_topic_change(*altered, set, remove);
   if (!records.ok()) {
     return topic_refusal(records.error());
   }

@@ -1,7 +1,6 @@
 #pragma once
 
 #include "log/format/metadata/endpoint.h"
-#include "log/format/metadata/features.h"
 #include "log/format/metadata/partition_image.h"
 
 #include <weir/runtime/clock.h>
@@ -34,8 +33,6 @@ struct NodeConfig {
   Duration leader_rebalance_interval = std::chrono::seconds(30);
   // default.replication.factor, also of the internal topics. -1: the number of voters, up to 3.
   std::int32_t replication_factor = -1;
-  bool upgrades_features = true;                // weir.feature.auto.upgrade.enable
-  std::int16_t weir_level_max = kWeirLevelMax;  // lower only to simulate an older release
 
   std::int32_t default_replication_factor() const {
     return replication_factor > 0 ? replication_factor

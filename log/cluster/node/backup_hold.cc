@@ -23,7 +23,6 @@ Status BackupHold::begin(const Cut& cut) {
   if (!node_.is_ready()) {
     return Error(Errc::kUnavailable, "the node has not joined its cluster yet");
   }
-  WEIR_TRY(context.directory.metadata().features().require_0_3("take a backup"));
   if (holder_ != nullptr) {
     return Error(Errc::kUnavailable, "another backup is taking its cut");
   }

@@ -26,7 +26,7 @@ class BackupHold : public std::enable_shared_from_this<BackupHold> {
   explicit BackupHold(ClusterNode& node) : node_(node) {}
 
   // Adds the partitions that this node leads to `cut`.
-  // Errors: kUnavailable (another hold is in effect), kUnsupported (the cluster has 0.2 nodes).
+  // Errors: kUnavailable (another hold is in effect).
   void hold(const Cut& cut, Done done);
   // Ends the hold, and adds the state of the metadata log. Errors: kUnavailable if it has expired.
   void confirm(const Cut& cut, Done done);

@@ -4,31 +4,10 @@
 
 namespace weir::log {
 
-Status Features::require_0_3(std::string_view action) const {
-  if (has_0_3()) {
-    return {};
-  }
-  return Error(Errc::kUnsupported,
-               fmt::format("cannot {}: the cluster is at weir.version 0; upgrade and start every "
-                           "registered node, or unregister those that are gone",
-                           action));
-}
-
-Status Features::require_0_4(std::string_view action) const {
-  if (weir >= 2) {
-    return {};
-  }
-  return Error(Errc::kUnsupported,
-               fmt::format("cannot {}: the cluster is at weir.version {}, and this needs 2; run "
-                           "Weir 0.4 or later on every registered node, and raise the level with "
-                           "kafka-features.sh if weir.feature.auto.upgrade.enable is false",
-                           action, weir));
-}
-
 std::string outdated_node_text(std::int32_t node, std::int16_t level_max, std::int16_t level) {
   return fmt::format(
-      "node {} runs a release that supports weir.version {}, but the cluster is at "
-      "{} and cannot be downgraded; run the same release as the other nodes",
+      "node {} runs a release that supports weir.version {}, but the cluster needs {}; start it "
+      "with the same release as the newer nodes",
       node, level_max, level);
 }
 
@@ -39,7 +18,7 @@ std::vector<AdvertisedFeature> advertised_features(const Features& features) {
           {"metadata.version", kMetadataLevel, kMetadataLevel, kMetadataLevel},
           {"share.version", 0, 1, features.share},
           {"transaction.version", 0, 2, features.transaction},
-          {kWeirFeature, 0, kWeirLevelMax, features.weir}};
+          {kWeirFeature, kWeirLevel, kWeirLevel, kWeirLevel}};
 }
 
 }  // namespace weir::log

@@ -146,11 +146,10 @@ Status MetadataImage::take(const ClientQuotaMetadataRecord& quota) {
 }
 
 Features MetadataImage::features() const {
-  Features features{.weir = is_standalone_ ? kWeirLevelMax : weir_level_, .epoch = features_epoch_};
-  // Release 0.2 stores Kafka's levels without implementing them.
+  Features features{.epoch = features_epoch_};
   const auto level_of = [&](std::string_view name) {
     const auto found = feature_levels_.find(name);
-    return features.has_0_3() && found != feature_levels_.end() ? found->second : std::int16_t{0};
+    return found != feature_levels_.end() ? found->second : std::int16_t{0};
   };
   features.transaction = level_of("transaction.version");
   features.group = level_of("group.version");

@@ -65,7 +65,9 @@ class MetadataImage {
   const ClientQuotas& quotas() const { return quotas_; }
   const ScramCredentials& scram_credentials() const { return scram_credentials_; }
   Features features() const;
-  // A directory outside a cluster has no other node to wait for, so it has the highest weir.version.
+  // The stored weir.version; 0 if no controller of a cluster has written one.
+  std::int16_t weir_level() const { return weir_level_; }
+  // Whether the directory is outside a cluster.
   void set_standalone(bool is_standalone) { is_standalone_ = is_standalone; }
   bool is_standalone() const { return is_standalone_; }
   // Whether the records that begin every metadata log are still to come.

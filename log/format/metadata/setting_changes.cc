@@ -17,27 +17,8 @@ class SettingPlan {
  public:
   explicit SettingPlan(const MetadataImage& image) : image_(image), features_(image.features()) {}
 
-  // Comes first, because the other changes depend on it.
-  Status raise_weir_level(std::int16_t level) {
-    if (level < features_.weir || level > kWeirLevelMax) {
-      return Error(Errc::kInvalidArgument,
-                   fmt::format("{} cannot be {}: it is {}, can only rise, and this release "
-                               "supports up to {}",
-                               kWeirFeature, level, features_.weir, kWeirLevelMax));
-    }
-    if (level > features_.weir) {
-      features_.weir = level;
-      changes_features_ = true;
-      records_.emplace_back(cluster_setting(kWeirFeature, level));
-    }
-    return {};
-  }
-
   Status add(const FeatureLevelMetadataRecord& record) {
-    if (record.name == kWeirFeature) {
-      return {};
-    }
-    const std::vector<AdvertisedFeature> known = advertised_features(image_.features());
+    const std::vector<AdvertisedFeature> known = advertised_features(features_);
     const auto feature = std::ranges::find(known, record.name, &AdvertisedFeature::name);
     if (feature == known.end()) {
       return Error(Errc::kInvalidArgument,
@@ -48,13 +29,11 @@ class SettingPlan {
                    fmt::format("{} cannot be {}; use {} to {}", record.name, record.level,
                                feature->supported_min, feature->supported_max));
     }
-    // Raising weir.version uncovers the stored levels, so the level in effect says nothing then.
-    if (feature->supported_min == feature->supported_max ||
-        (record.level == feature->level && !changes_features_)) {
+    if (record.level == feature->level) {
       return {};
     }
     changes_features_ = true;
-    return keep(record, fmt::format("change {}", record.name));
+    return keep(record);
   }
 
   Status add(const ConfigMetadataRecord& record) {
@@ -65,22 +44,22 @@ class SettingPlan {
       WEIR_TRY(
           admit(image_.group_configs(), record.resource_name, new_groups_, "groups have settings"));
     }
-    return keep(record, "change the settings of groups");
+    return keep(record);
   }
 
   Status add(const ClientQuotaMetadataRecord& record) {
     if (record.value) {
       WEIR_TRY(admit(image_.quotas(), record.entity, new_entities_, "entities have quotas"));
     }
-    return keep(record, "change quotas");
+    return keep(record);
   }
 
   Status add(const ScramMetadataRecord& record) {
     WEIR_TRY(admit(image_.scram_credentials(), record.user, new_users_, "users have credentials"));
-    return keep(record, "store credentials");
+    return keep(record);
   }
 
-  Status add(const RemoveScramMetadataRecord& record) { return keep(record, "delete credentials"); }
+  Status add(const RemoveScramMetadataRecord& record) { return keep(record); }
 
   template <class Other>
   Status add(const Other& /*record*/) {
@@ -112,14 +91,13 @@ class SettingPlan {
     return {};
   }
 
-  Status keep(MetadataRecord record, std::string_view action) {
-    WEIR_TRY(features_.require_0_3(action));
+  Status keep(MetadataRecord record) {
     records_.push_back(std::move(record));
     return {};
   }
 
   const MetadataImage& image_;
-  Features features_;
+  const Features features_;
   bool changes_features_ = false;
   std::vector<MetadataRecord> records_;
   std::set<std::string> new_groups_;
@@ -144,15 +122,17 @@ Result<std::vector<MetadataRecord>> plan_setting_changes(
     const MetadataImage& image, const std::vector<MetadataRecord>& wanted) {
   SettingPlan plan(image);
   for (const MetadataRecord& record : wanted) {
-    if (const auto* feature = std::get_if<FeatureLevelMetadataRecord>(&record);
-        feature != nullptr && feature->name == kWeirFeature) {
-      WEIR_TRY(plan.raise_weir_level(feature->level));
-    }
-  }
-  for (const MetadataRecord& record : wanted) {
     WEIR_TRY(std::visit([&plan](const auto& kind) { return plan.add(kind); }, record));
   }
   return std::move(plan).finish();
+}
+
+std::vector<MetadataRecord> plan_weir_level(const MetadataImage& image) {
+  if (image.weir_level() >= kWeirLevel) {
+    return {};
+  }
+  return {cluster_setting(kWeirFeature, kWeirLevel),
+          cluster_setting(ConfigMetadataRecord::kFeaturesEpoch, image.features().epoch + 1)};
 }
 
 }  // namespace weir::log

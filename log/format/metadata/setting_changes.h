@@ -14,13 +14,14 @@ namespace weir::log {
 // that would add more is refused.
 inline constexpr std::size_t kSettingOwnersMax = 10'000;
 
-// Whether it is a record that plan_setting_changes() can return.
+// Whether it is a record that the functions below can return.
 bool is_setting_record(const MetadataRecord& record);
 
-// The records to write, as one batch. A FEATURE_LEVEL record may name weir.version; the caller
-// checks that all nodes support that level.
-// Errors: kUnsupported (a node may be older than 0.3), kInvalidArgument.
+// The records to write, as one batch. Errors: kInvalidArgument.
 Result<std::vector<MetadataRecord>> plan_setting_changes(const MetadataImage& image,
                                                          const std::vector<MetadataRecord>& wanted);
+
+// The batch that raises the stored weir.version to kWeirLevel; empty if it is not below that.
+std::vector<MetadataRecord> plan_weir_level(const MetadataImage& image);
 
 }  // namespace weir::log

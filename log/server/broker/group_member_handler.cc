@@ -145,11 +145,10 @@ Outcome GroupMemberHandler::check_feature(GroupType type) const {
   if ((is_share ? features.share : features.group) >= 1) {
     return {};
   }
-  return {error::kUnsupportedVersion,
-          fmt::format("{} groups are disabled because {}.version is 0; {}", group_type_name(type),
-                      is_share ? "share" : "group",
-                      features.has_0_3() ? "raise that feature to level 1"
-                                         : "upgrade all nodes of the cluster")};
+  return {
+      error::kUnsupportedVersion,
+      fmt::format("{} groups are disabled because {}.version is 0; raise that feature to level 1",
+                  group_type_name(type), is_share ? "share" : "group")};
 }
 
 void GroupMemberHandler::consumer_heartbeat(const protocol::ConsumerGroupHeartbeatRequest& request,

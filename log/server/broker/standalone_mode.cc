@@ -141,9 +141,7 @@ class StandaloneMode final : public Mode {
       return;
     }
     const Result<TopicImage> altered = directory_.metadata().topic(name);
-    done(outcome_of(altered.ok() ? plan_topic_change(metadata().features(), *altered, changes.set,
-                                                     changes.remove)
-                                       .status()
+    done(outcome_of(altered.ok() ? plan_topic_change(*altered, changes.set, changes.remove).status()
                                  : altered.status()));
   }
 

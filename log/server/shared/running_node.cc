@@ -59,7 +59,6 @@ Status RunningNode::start_parts(const Membership& membership, ServerConfig confi
   LogDirectory& directory = directory_->directory();
   adopt_log_settings(directory, directory_->options(), config);
   NodeSetup setup = *config.node;
-  setup.transport.weir_level = [&directory] { return directory.metadata().features().weir; };
   WEIR_TRY_ASSIGN(transport_, TcpTransport::open(setup.transport, directory.clock()));
   if (!transport_->principal().empty()) {
     config.broker.super_users.push_back(transport_->principal());  // for this process's clients

@@ -90,7 +90,7 @@ Result<NodeRefusal> NodeRefusal::decode(SharedSlice body) {
 }
 
 std::optional<NodeRefusal> judge_caller(const NodeHello& receiver, const NodeHello& caller,
-                                        const Peer* rival, std::int16_t weir_level) {
+                                        const Peer* rival) {
   if (caller.version != receiver.version) {
     return NodeRefusal{.cause = fmt::format("node protocol version {} is not supported, only {}; "
                                             "run compatible releases on all nodes",
@@ -104,11 +104,11 @@ std::optional<NodeRefusal> judge_caller(const NodeHello& receiver, const NodeHel
                              caller.peer.id, json_string(caller.cluster_id.substr(0, 255)),
                              receiver.peer.id, json_string(receiver.cluster_id))};
   }
-  // Of the kinds that release 0.2 knows, this one stops it at once.
-  if (caller.weir_level_max < weir_level) {
+  // This kind stops a starting node at once.
+  if (caller.weir_level_max < kWeirLevel) {
     return NodeRefusal{
         .kind = NodeRefusal::kWrongCluster,
-        .cause = outdated_node_text(caller.peer.id, caller.weir_level_max, weir_level)};
+        .cause = outdated_node_text(caller.peer.id, caller.weir_level_max, kWeirLevel)};
   }
   if (caller.peer.id == receiver.peer.id && caller.peer.incarnation != receiver.peer.incarnation) {
     return duplicate_id(caller.peer, receiver.peer);

@@ -39,7 +39,7 @@ struct NodeHello {
   Peer peer = {};
   NodeId expected_id = kNoNode;
   bool is_established = false;
-  std::int16_t weir_level_max = kWeirLevelMax;  // release 0.2 omits it, which means 0
+  std::int16_t weir_level_max = kWeirLevel;  // release 0.2 omits it, which means 0
 
   std::vector<SharedSlice> encode() const;
   // Of an unknown version, only `version` is read.
@@ -58,8 +58,8 @@ struct NodeRefusal {
 };
 
 // Why `receiver` refuses `caller`, if it does. `rival` is another incarnation with the caller's id
-// that is connected and talking, or null. `weir_level` is the cluster's.
+// that is connected and talking, or null.
 std::optional<NodeRefusal> judge_caller(const NodeHello& receiver, const NodeHello& caller,
-                                        const Peer* rival, std::int16_t weir_level);
+                                        const Peer* rival);
 
 }  // namespace weir::log

@@ -38,9 +38,6 @@ constexpr std::array kNodeProperties{
     NodeProperty{.name = "auto.leader.rebalance.enable",
                  .member = &NodeSettings::rebalances_leaders,
                  .doc = "Whether leadership returns to preferred replicas automatically."},
-    NodeProperty{.name = "weir.feature.auto.upgrade.enable",
-                 .member = &NodeSettings::upgrades_features,
-                 .doc = "Whether weir.version rises as soon as all nodes support a higher one."},
     node_number("leader.imbalance.check.interval.seconds", &NodeSettings::rebalance_seconds, 1,
                 INT32_MAX, "Interval between checks for preferred leaders."),
     node_number("default.replication.factor", &NodeSettings::replication_factor, -1, INT16_MAX,
@@ -85,7 +82,6 @@ Status configure_replication(const NodeSettings& settings, NodeConfig& config) {
   config.leader_rebalance_interval =
       std::chrono::seconds(settings.rebalances_leaders ? settings.rebalance_seconds : 0);
   config.replication_factor = static_cast<std::int32_t>(settings.replication_factor);
-  config.upgrades_features = settings.upgrades_features;
   if (config.rack.empty()) {
     config.rack = settings.rack;
   }

@@ -25,7 +25,6 @@ struct NodeSettings {
   std::int64_t replica_fetch_wait_ms = NodeConfig().fetch_wait_max / NodeConfig::Millis(1);
   std::int64_t replica_fetch_bytes = static_cast<std::int64_t>(NodeConfig().fetch_bytes_max);
   bool rebalances_leaders = true;
-  bool upgrades_features = true;
   std::int64_t rebalance_seconds = NodeConfig().leader_rebalance_interval / std::chrono::seconds(1);
   std::int64_t replication_factor = NodeConfig().replication_factor;
   std::string rack;

@@ -52,8 +52,7 @@ class LoopTransport final : public TcpTransport,
  public:
   LoopTransport(const TcpTransportOptions& options, const Clock& clock,
                 std::unique_ptr<NodeSecurity> security, std::unique_ptr<EventLoop> loop)
-      : weir_level_(options.weir_level),
-        security_(std::move(security)),
+      : security_(std::move(security)),
         loop_(std::move(loop)),
         context_{.loop = *loop_,
                  .clock = clock,
@@ -151,18 +150,10 @@ class LoopTransport final : public TcpTransport,
     return remotes_.try_emplace(node, context_, owner, node).first->second;
   }
 
-  std::int16_t weir_level() const { return weir_level_ ? weir_level_() : std::int16_t{0}; }
-
   void tick() {
     const MonotonicTime now = context_.clock.monotonic();
     for (const auto& connection : std::vector(inbound_)) {
-      const NodeHello* const caller = connection->remote();
-      if (caller != nullptr && caller->weir_level_max < kWeirLevelMax &&
-          caller->weir_level_max < weir_level()) {
-        connection->close(Error(Errc::kClosed, "the cluster was upgraded"));
-      } else {
-        connection->tick(now);
-      }
+      connection->tick(now);
     }
     for (auto& [id, node] : remotes_) {
       node.control.tick(now);
@@ -227,8 +218,7 @@ class LoopTransport final : public TcpTransport,
   }
 
   std::optional<NodeRefusal> admit(const NodeHello& caller) override {
-    if (auto refusal =
-            judge_caller(context_.self, caller, talking_rival(caller.peer), weir_level())) {
+    if (auto refusal = judge_caller(context_.self, caller, talking_rival(caller.peer))) {
       return refusal;
     }
     // Two established incarnations both stay connected, until the controller rejects one.
@@ -307,7 +297,6 @@ class LoopTransport final : public TcpTransport,
     }
   }
 
-  const std::function<std::int16_t()> weir_level_;
   const std::unique_ptr<NodeSecurity> security_;
   const std::unique_ptr<EventLoop> loop_;  // outlives the executors, whose results are posted to it
   const std::unique_ptr<Executor> authenticator_ = make_asio_executor(1);

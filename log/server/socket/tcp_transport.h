@@ -7,7 +7,6 @@
 #include <weir/runtime/clock.h>
 
 #include <chrono>
-#include <functional>
 #include <memory>
 #include <string>
 
@@ -19,9 +18,6 @@ struct TcpTransportOptions {
   NodeSecurityOptions security = {};
   Duration session_timeout = std::chrono::seconds(2);
   Duration handshake_timeout = std::chrono::seconds(10);
-  // The cluster's weir.version. Nodes that do not support it are refused, so that they cannot vote
-  // or lead. It is called on the transport's thread. Null: 0.
-  std::function<std::int16_t()> weir_level = {};
 };
 
 // The Transport between processes. A node opens two connections to each node that it sends to, one

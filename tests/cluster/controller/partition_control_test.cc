@@ -71,8 +71,6 @@ TEST_F(ControllerPartitions, EmptyDisksLeadOnlyByRequest) {
 }
 
 TEST_F(ControllerPartitions, OnlyAnUncleanElectionChangesTheHistoryId) {
-  state().write(
-      ConfigMetadataRecord{ConfigMetadataRecord::kBrokerResource, "", "weir.version", "1"});
   lose_all();
   const auto history = [this] {
     return state().image().topics().at("t").effective_config()["weir.restored.ms"];

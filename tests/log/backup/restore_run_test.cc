@@ -49,7 +49,7 @@ TEST_F(RestoreRun, KeepsSettingsAclsAndTheTombstoneHorizon) {
   EXPECT_EQ(copy->metadata().topic_defaults(),
             (TopicConfig{{"retention.ms", "12345678"},
                          {"weir.restored.ms", std::to_string(clock.now())}}));
-  EXPECT_EQ(copy->metadata().features().has_0_3(), log->metadata().features().has_0_3());
+  EXPECT_EQ(copy->metadata().features(), log->metadata().features());
   EXPECT_EQ(copy->tombstone_horizon(*copy->partition(kTable).value()), horizon);
   EXPECT_NE(copy->cluster_id(), log->cluster_id());
 }

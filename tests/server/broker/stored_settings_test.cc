@@ -86,7 +86,7 @@ TEST_P(StoredSettings, AGroupOverridesTheBrokersDefault) {
 
 TEST_P(StoredSettings, AFeatureIsLoweredOnlyOnRequest) {
   const Features before = directory->metadata().features();
-  EXPECT_EQ(before, (Features{2, 2, 1, 1, before.epoch}));
+  EXPECT_EQ(before, (Features{2, 1, 1, before.epoch}));
   EXPECT_EQ(set_level("share.version", 0, 1), 95);
   EXPECT_EQ(set_level("share.version", 2, 1), 95);
   EXPECT_EQ(set_level("weir.version", 0, 3), 95);
@@ -97,9 +97,9 @@ TEST_P(StoredSettings, AFeatureIsLoweredOnlyOnRequest) {
   EXPECT_EQ(directory->metadata().features(), before);
 
   EXPECT_EQ(set_level("share.version", 0, 2), 0);
-  EXPECT_EQ(directory->metadata().features(), (Features{2, 2, 1, 0, before.epoch + 1}));
+  EXPECT_EQ(directory->metadata().features(), (Features{2, 1, 0, before.epoch + 1}));
   EXPECT_EQ(set_level("share.version", 1, 1), 0);
-  EXPECT_EQ(directory->metadata().features(), (Features{2, 2, 1, 1, before.epoch + 2}));
+  EXPECT_EQ(directory->metadata().features(), (Features{2, 1, 1, before.epoch + 2}));
 }
 
 TEST_P(StoredSettings, QuotasAreValidatedAndFiltered) {

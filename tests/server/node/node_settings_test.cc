@@ -49,6 +49,14 @@ TEST(NodeSettings, UseKafkasNames) {
   EXPECT_EQ(config.listeners.at(0).address.to_string(), "127.0.0.1:0");
 }
 
+TEST(NodeSettings, TheRemovedSettingOfFeatureUpgradesIsNamed) {
+  const Result<ServerConfig> config = ServerConfig::parse(
+      {.properties = {{"weir.feature.auto.upgrade.enable", "false"}}}, local_node());
+  ASSERT_FALSE(config.ok());
+  EXPECT_THAT(config.error().message(),
+              HasSubstr(R"("weir.feature.auto.upgrade.enable" is not a setting)"));
+}
+
 // Parsing opens no socket.
 TEST(NodeSettings, AnOpenNodeAddressNeedsTheFlag) {
   const ClusterOptions node{.cluster_id = "c", .node_id = 1, .voters = "1@192.0.2.1:9191"};

@@ -193,25 +193,30 @@ TEST_F(NodeTransport, ReachesANodeAgainAfterItsRestart) {
   EXPECT_EQ(two.transport->problems(), "");
 }
 
-TEST_F(NodeTransport, ANodeOfRelease02IsRefusedOnceTheClusterIsUpgraded) {
-  const auto level = std::make_shared<std::atomic<std::int16_t>>(0);
-  const Station& one = start(1, {.weir_level = [level] { return level->load(); }});
-  // That release ends its hello before the level.
-  std::string hello =
-      frame(node_frame::kHello,
-            NodeHello{.cluster_id = "ours", .peer = {2, {}, {}, "127.0.0.1:1"}, .expected_id = 1}
-                .encode());
-  hello = size_prefix(hello.size() - 6) + hello.substr(4, hello.size() - 6);
-  const RawClient early(one.peer.address);
-  early.send(hello);
-  EXPECT_EQ(load_be<std::int16_t>(early.receive().value().data()), node_frame::kWelcome);
-  *level = 1;
-  while (early.receive()) {
-  }
-  const RawClient late(one.peer.address);
-  late.send(hello);
-  EXPECT_THAT(late.receive().value(),
+TEST_F(NodeTransport, ANodeBelowWeirVersion2IsRefused) {
+  const Station& one = start(1);
+  const auto hello_of = [](std::int16_t level) {
+    const NodeHello hello{.cluster_id = "ours",
+                          .peer = {2, {}, {}, "127.0.0.1:1"},
+                          .expected_id = 1,
+                          .weir_level_max = level};
+    return frame(node_frame::kHello, hello.encode());
+  };
+  const auto answer_to = [&one](const std::string& hello) -> std::string {
+    const RawClient client(one.peer.address);
+    client.send(hello);
+    return client.receive().value();
+  };
+  EXPECT_THAT(answer_to(hello_of(1)),
+              HasSubstr("node 2 runs a release that supports weir.version 1, but the cluster needs "
+                        "2; start it with the same release as the newer nodes"));
+  // Release 0.2 ends its hello before the level.
+  const std::string hello = hello_of(2);
+  EXPECT_THAT(answer_to(size_prefix(hello.size() - 6) + hello.substr(4, hello.size() - 6)),
               HasSubstr("node 2 runs a release that supports weir.version 0"));
+  // Release 0.7, and one that is later than this.
+  EXPECT_EQ(load_be<std::int16_t>(answer_to(hello).data()), node_frame::kWelcome);
+  EXPECT_EQ(load_be<std::int16_t>(answer_to(hello_of(3)).data()), node_frame::kWelcome);
 }
 
 TEST_F(NodeTransport, AWrongClusterIdStopsOnlyANewNodeThatMeetsAnEstablishedOne) {

@@ -12,12 +12,6 @@ std::string bytes_of(const char (&text)[Size]) {
   return {text, Size - 1};
 }
 
-MetadataImage standalone_image() {
-  MetadataImage image;
-  image.set_standalone(true);
-  return image;
-}
-
 Status apply_changes(MetadataImage& image, const std::vector<MetadataRecord>& wanted) {
   WEIR_TRY_ASSIGN(const std::vector<MetadataRecord> records, plan_setting_changes(image, wanted));
   for (const MetadataRecord& record : records) {
@@ -48,7 +42,6 @@ TEST(SettingChanges, SurviveASnapshot) {
   MetadataImage image;
   const QuotaEntity entity{{"user", std::nullopt}, {"client-id", "app"}};
   ASSERT_TRUE(apply_changes(image, {FeatureLevelMetadataRecord{"transaction.version", 1},
-                                    FeatureLevelMetadataRecord{"weir.version", 1},
                                     ConfigMetadataRecord{32, "g", "name", "value"},
                                     ConfigMetadataRecord{32, "gone", "name", "value"},
                                     ConfigMetadataRecord{32, "gone", "name", std::nullopt},
@@ -59,7 +52,7 @@ TEST(SettingChanges, SurviveASnapshot) {
                   .ok());
   const MetadataImage read =
       parse_snapshot({}, encode_snapshot(image.records(), 0, 0)).value().image;
-  EXPECT_EQ(read.features(), (Features{.weir = 1, .transaction = 1, .epoch = 1}));
+  EXPECT_EQ(read.features(), (Features{.transaction = 1, .epoch = 1}));
   EXPECT_EQ(read.group_configs(),
             (std::map<std::string, GroupOverrides>{{"g", {{"name", "value"}}}}));
   EXPECT_EQ(read.quotas(), (ClientQuotas{{entity, {{"producer_byte_rate", 5.0}}}}));
@@ -68,7 +61,7 @@ TEST(SettingChanges, SurviveASnapshot) {
 }
 
 TEST(SettingChanges, StopAtTheLimit) {
-  MetadataImage image = standalone_image();
+  MetadataImage image;
   const auto setting = [](std::size_t group, std::optional<std::string> value) {
     return ConfigMetadataRecord{32, std::to_string(group), "name", std::move(value)};
   };
@@ -82,8 +75,16 @@ TEST(SettingChanges, StopAtTheLimit) {
   EXPECT_TRUE(apply_changes(image, {setting(kSettingOwnersMax, "a")}).ok());
 }
 
+TEST(SettingChanges, WeirVersionCanOnlyBeConfirmed) {
+  const MetadataImage image;
+  EXPECT_TRUE(
+      plan_setting_changes(image, {FeatureLevelMetadataRecord{"weir.version", 2}}).value().empty());
+  EXPECT_FALSE(plan_setting_changes(image, {FeatureLevelMetadataRecord{"weir.version", 1}}).ok());
+  EXPECT_FALSE(plan_setting_changes(image, {FeatureLevelMetadataRecord{"weir.version", 3}}).ok());
+}
+
 TEST(SettingChanges, CannotCarryOtherRecords) {
-  MetadataImage image = standalone_image();
+  MetadataImage image;
   EXPECT_FALSE(apply_changes(image, {TopicMetadataRecord{"t", {}}}).ok());
   EXPECT_FALSE(apply_changes(image, {ConfigMetadataRecord{4, "", "weir.version", "7"}}).ok());
 }
