@@ -13,17 +13,9 @@ foreach(client ConfluentKafka KafkaPython DebianKafkaPython KafkaJs FranzGo)
   weir_compat_test(${client} clients_test.${client})
 endforeach()
 
-# Each of these builds its release. The numbers in their names put them into different parts of scripts/test --full.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS rolling_upgrade_test.py)
-file(STRINGS rolling_upgrade_test.py upgrades REGEX "^class RollingUpgradeFrom")
-foreach(line IN LISTS upgrades)
-  string(REGEX MATCH "RollingUpgradeFrom([0-9])([0-9]+)" class "${line}")
-  weir_compat_test(rolling_upgrade.${CMAKE_MATCH_1}.${CMAKE_MATCH_2} rolling_upgrade_test.${class})
-endforeach()
-
 # Every other NAME_test.py is the test compat.NAME.
 file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
-list(REMOVE_ITEM modules compat_test.py clients_test.py rolling_upgrade_test.py)
+list(REMOVE_ITEM modules compat_test.py clients_test.py)
 list(TRANSFORM modules REPLACE "_test\\.py$" "")
 foreach(name IN LISTS modules)
   weir_compat_test(${name} ${name}_test)

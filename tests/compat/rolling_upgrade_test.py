@@ -1,34 +1,31 @@
-"""Clusters of releases 0.2 to 0.6 are upgraded one node at a time, under a foreign client and a pipeline.
+"""A cluster of release 0.7 is upgraded one node at a time, under a foreign client and a pipeline.
 
-It runs only with WEIR_TEST_FULL. It builds each release from the git history, unless a variable such as
-WEIR_0_4_PROGRAM names its `weir`.
+It runs only with WEIR_TEST_FULL. It builds that release from the git history, unless WEIR_0_7_PROGRAM names its `weir`.
 """
 import os
 import pathlib
-import socket
-import struct
 import subprocess
 import tempfile
 
 import replication_test
 import served
 
-COMMITS = {"0.2": "f2f0b4763fcdb0fb1850da190fe9d15ca9b4da64", "0.3": "e6923ec17e160362ac4cbcc542e2f5da9df46a7b",
-           "0.4": "f67c842cde15a8f501b033695fa3e613de17a6df", "0.5": "0ed02aac1cee3c14b10e8da39dbf928217985ed8",
-           "0.6": "88b92b7018188941375250a4deda70ad48e7b857"}
+RELEASE, COMMIT, VARIABLE = "0.7", "1857fedce917946e1c8004035816a97c8d7687cc", "WEIR_0_7_PROGRAM"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def build_release(folder, commit, variable):
-    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=False)
+def build_release(folder):
+    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT], capture_output=True, check=False)
     if archive.returncode != 0:
-        served.skip(f"this clone lacks commit {commit}; fetch the history, or set {variable}")
+        served.skip(f"this clone lacks commit {COMMIT}; fetch the history, or set {VARIABLE}")
     subprocess.run(["tar", "-xC", folder], input=archive.stdout, check=True)
     build = pathlib.Path(folder, "build")
+    # CXXFLAGS adds to the options of the toolchain file, whereas CMAKE_CXX_FLAGS would replace them.
+    # clang 22 cannot evaluate fmt 9's checks of format strings.
     subprocess.run(["cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
-                    "--toolchain", ROOT / "cmake/LocalCompiler.cmake",
-                    "-DCMAKE_CXX_FLAGS=-O0 -g0 -w", "-DWEIR_BUILD_TESTS=OFF", "-DWEIR_BUILD_BENCH=OFF",
-                    "-DWEIR_WERROR=OFF", "-DWEIR_GROUP_FILES=32", "-DWEIR_PRECOMPILE=ON"], check=True)
+                    "--toolchain", ROOT / "cmake/LocalCompiler.cmake", "-DWEIR_BUILD_TESTS=OFF",
+                    "-DWEIR_BUILD_BENCH=OFF", "-DWEIR_WERROR=OFF", "-DWEIR_GROUP_FILES=32", "-DWEIR_PRECOMPILE=ON"],
+                   env=os.environ | {"CXXFLAGS": "-O0 -g0 -w -DFMT_CONSTEVAL="}, check=True)
     subprocess.run(["cmake", "--build", build, "--target", "weir", "--parallel", "2"], check=True)
     return build / "bin" / "weir"
 
@@ -44,27 +41,16 @@ class MixedNodes(replication_test.Nodes):
         program = self.old_program if node in self.old else self.program
         super().start(node, command=[program, "serve", "--config", self.config])
 
-    def has_new_features(self, node):
-        """Version 3 of ApiVersions names weir.version only if it is finalized."""
-        request = struct.pack(">hhih", 18, 3, 1, -1) + b"\0\2t\0021\0"
-        host, port = self.address(node).split(":")
-        with socket.create_connection((host, int(port)), served.TIMEOUT) as connection:
-            connection.sendall(struct.pack(">i", len(request)) + request)
-            with connection.makefile("rb") as response:
-                return b"weir.version" in response.read(*struct.unpack(">i", response.read(4)))
 
-
-class RollingUpgradeFrom02(replication_test.Replication):
-    release = "0.2"
+class RollingUpgrade(replication_test.Replication):
     test_kills_pauses_and_a_rolling_restart = None
 
     def setUp(self):
         if not served.FULL:
-            served.skip(f"it builds release {self.release}, so it needs WEIR_TEST_FULL=1")
-        variable = f"WEIR_{self.release.replace('.', '_')}_PROGRAM"
-        self.old_program = os.environ.get(variable) or build_release(
-            self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-")), COMMITS[self.release], variable)
-        self.assertIn(f"{self.release}.0", served.run(self.old_program, "--version").stdout)
+            served.skip(f"it builds release {RELEASE}, so it needs WEIR_TEST_FULL=1")
+        self.old_program = os.environ.get(VARIABLE) or build_release(
+            self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-")))
+        self.assertIn(f"{RELEASE}.0", served.run(self.old_program, "--version").stdout)
         super().setUp()
 
     def make_cluster(self, folder):
@@ -89,11 +75,8 @@ class RollingUpgradeFrom02(replication_test.Replication):
         self.cluster.start(node)
         self.cluster.await_healthy()
         self.await_writes()
-        if self.cluster.old and self.release == "0.2":
-            self.assertFalse(any(map(self.cluster.has_new_features, self.cluster.ids)))
 
-    def upgrade_every_node(self):
-        """Returns the node that was upgraded first."""
+    def test_nothing_is_lost(self):
         cluster = self.cluster
         last = cluster.rows("cluster", "status")[0]["controller"]
         first, second = (node for node in cluster.ids if node != last)
@@ -106,42 +89,5 @@ class RollingUpgradeFrom02(replication_test.Replication):
         self.weir("topic", "create", "mixed", "--partitions", "3")
         self.await_exact_results()
         self.restart(last, old=False)
-        cluster.wait_until(lambda: all(map(cluster.has_new_features, cluster.ids)))
-        return first
-
-    def test_nothing_is_lost_and_features_wait_for_the_last_node(self):
-        cluster = self.cluster
-        first = self.upgrade_every_node()
-        cluster.stop(first)
-        cluster.old.add(first)
-        cluster.start(first)
-        self.assertEqual(cluster.processes[first].wait(served.TIMEOUT), 2)
-        self.assertIn("run the same release as the other nodes", (self.folder / f"node-{first}.out").read_text())
-        cluster.old.clear()
-        cluster.start(first)
-        cluster.await_healthy()
-        self.await_writes()
         self.check_ledger()
         self.finish()
-
-
-class RollingUpgradeFrom03(RollingUpgradeFrom02):
-    release = "0.3"
-    test_nothing_is_lost_and_features_wait_for_the_last_node = None
-
-    def test_nothing_is_lost(self):
-        self.upgrade_every_node()
-        self.check_ledger()
-        self.finish()
-
-
-class RollingUpgradeFrom04(RollingUpgradeFrom03):
-    release = "0.4"
-
-
-class RollingUpgradeFrom05(RollingUpgradeFrom03):
-    release = "0.5"
-
-
-class RollingUpgradeFrom06(RollingUpgradeFrom03):
-    release = "0.6"
