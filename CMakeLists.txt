@@ -62,7 +62,8 @@ if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
   include(Checks)
 endif()
 
-weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers weir_utf8proc::utf8proc)
+weir_library(runtime EXCLUDE "/connection_pool\\.(cc|h)$"
+  LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers weir_utf8proc::utf8proc)
 weir_library(log DEPENDS runtime
   EXCLUDE "/log/(s3|client/kafka|(cluster|server)/[a-z]+)/[^/]*$|/(kafka_backend|server|shared_log|backup_client|group_admin|log_monitor|cluster_admin|cluster_options|s3[a-z_]*)\\.h$"
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4 PkgConfig::weir_xxhash
@@ -120,7 +121,7 @@ weir_library(testing DEPENDS runtime_testing state operators SOURCES ${testing_s
 
 # The optional components, each after those that it uses.
 if(weir_required OR NOT PROJECT_IS_TOP_LEVEL)
-  foreach(component schemas registry_client registry input export import s3 report console)
+  foreach(component http_client schemas registry_client registry input export import s3 report console)
     include(components/${component})
   endforeach()
 endif()

@@ -71,7 +71,7 @@ THIRD_PARTY = {
     "openssl": ("OpenSSL", {"log"}),
     "simdjson": ("simdjson", {"state"}),
     "pcre2": ("PCRE2", {"state"}),
-    "curl": ("libcurl", {"state", "log"}),
+    "curl": ("libcurl", {"runtime", "state"}),
     "re2": ("RE2", {"log"}),
     "expat": ("Expat", {"log"}),
     "utf8proc": ("utf8proc", {"runtime"}),

@@ -120,8 +120,8 @@ Status check_response(const S3Request& request, const HttpResponse& response,
       is_s3_error ? fmt::format("{} (HTTP {}): {}", code, status, body.text_of("Message"))
                   : fmt::format("{} answered HTTP {}", config.origin.url(), status),
       credentials);
-  const std::string region =
-      response.bucket_region.empty() ? body.text_of("Region") : response.bucket_region;
+  const std::string stated = response.header("x-amz-bucket-region");
+  const std::string region = stated.empty() ? body.text_of("Region") : stated;
   if (!region.empty() && region != config.region && may_be_wrong_region(status, code)) {
     return Error(Errc::kInvalidConfig, fmt::format("{}; set the region to {} with AWS_REGION or in "
                                                    "the URL",

@@ -163,8 +163,8 @@ class S3Store final : public ObjectStore {
   }
 
   Result<std::string> version_of(const S3Response& response, const std::string& key) const {
-    return response.http.etag.empty() ? Result<std::string>(unexpected(key, "has no ETag"))
-                                      : response.http.etag;
+    const std::string etag = response.http.header("etag");
+    return etag.empty() ? Result<std::string>(unexpected(key, "has no ETag")) : etag;
   }
 
   Result<XmlElement> document_of(const S3Response& response, const std::string& key,
@@ -192,9 +192,10 @@ class S3Store final : public ObjectStore {
     }
     const std::uint64_t end = first + http.body.size() + http.buffered_bytes;
     const std::string range = fmt::format("bytes {}-{}/", first, end - 1);
+    const std::string returned = http.header("content-range");
     // A shorter range must end with the object.
-    const bool is_requested = end > last ? http.content_range.starts_with(range)
-                                         : http.content_range == range + std::to_string(end);
+    const bool is_requested =
+        end > last ? returned.starts_with(range) : returned == range + std::to_string(end);
     if (http.status == 206 ? !is_requested : first > 0) {
       return unexpected(key, "returned another range than the requested one");
     }

@@ -2,12 +2,9 @@
 
 #include "state/registry/client_config.h"
 
-#include <weir/runtime/clock.h>
-#include <weir/runtime/thread_annotations.h>
+#include <weir/runtime/internal/connection_pool.h>
 
-#include <memory>
 #include <string>
-#include <vector>
 
 namespace weir::registry_client {
 
@@ -16,15 +13,11 @@ struct Request {
   std::string body = {};  // empty: GET; otherwise POST
 };
 
-struct Response {
-  int status = 0;
-  std::string body;
-};
+using Response = http_client::Response;
 
-// Sends single requests with libcurl. It follows no redirect, and ignores the proxy variables of the
-// environment.
+// Sends single requests with the registry's headers, and reports failures in the terms of its
+// settings.
 // Threading: thread-safe.
-// Bounds: keeps the connections of up to kIdleHandlesMax concurrent callers.
 class HttpClient {
  public:
   // `config` outlives the client.
@@ -34,15 +27,8 @@ class HttpClient {
   Result<Response> send(const Address& address, const Request& request, Duration timeout);
 
  private:
-  static constexpr std::size_t kIdleHandlesMax = 4;
-  using Handle = std::unique_ptr<void, void (*)(void*)>;
-
-  Handle take_handle();
-  void keep_handle(Handle handle);
-
   const ClientConfig& config_;
-  Mutex mutex_;
-  std::vector<Handle> idle_ WEIR_GUARDED_BY(mutex_);
+  http_client::ConnectionPool connections_;
 };
 
 }  // namespace weir::registry_client
