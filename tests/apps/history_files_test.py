@@ -14,14 +14,14 @@ import signal
 import subprocess
 import tarfile
 import zoneinfo
+from compression import zstd
 
-import zstandard
 from main_test import FileCase
 from support import BIN, FULL, SEED, TIMEOUT, wait_until
 
 HEADER = "shop,amount,at\n"
 EIGHT = 1_772_438_400  # 2026-03-02T08:00:00Z
-COMPRESSORS = {".gz": gzip.compress, ".zst": zstandard.compress, ".xz": lzma.compress, ".bz2": bz2.compress}
+COMPRESSORS = {".gz": gzip.compress, ".zst": zstd.compress, ".xz": lzma.compress, ".bz2": bz2.compress}
 SKIP = ("--config", "deserialization.exception.handler=continue")
 LINES = "".join(f"{i} {'ERROR' if i % 10 == 0 else 'fine'}\n" for i in range(1000)).encode()
 

@@ -35,7 +35,7 @@ SELECTOR = re.compile(r"\b(weir_\w+)(?:\{([^}]*)\})?")
 MADE_AT = 1_700_000_000  # the timestamp of the first record, in seconds
 
 needs_promtool = unittest.skipUnless(PROMTOOL, "promtool is missing; run scripts/compat_promtool")
-needs_yaml = unittest.skipUnless(yaml, "python3-yaml is missing; run scripts/setup")
+needs_yaml = unittest.skipUnless(yaml, "PyYAML is missing; run scripts/setup")
 
 
 class Scrape:

@@ -6,9 +6,9 @@ import json
 import os
 import pathlib
 import subprocess
+from compression import zstd
 from typing import Any
 
-import zstandard
 from history_files_test import COMPRESSORS, EIGHT, HEADER, SKIP, JobCase, window
 from support import TIMEOUT, wait_until
 
@@ -249,7 +249,7 @@ class Files(ReaderCase):
 
     def test_forms_of_zstd(self) -> None:
         for first in (0x50, 0x51, 0x5F):
-            content = bytes([first]) + b"*M\x18\1\0\0\0x" + zstandard.compress(b"a\n")
+            content = bytes([first]) + b"*M\x18\1\0\0\0x" + zstd.compress(b"a\n")
             self.assertEqual(self.values("lines", content, name="in"), ["a"])
         long = b"\x28\xb5\x2f\xfd\0\xa8\x11\0\0a\n"  # RFC 8878: a window of 2 GiB, and one raw block
         self.values("lines", long, code=1)

@@ -9,7 +9,7 @@ foreach(test Files Broker Settings Transactions)
 endforeach()
 
 # `weir serve` under each client library; skipped where scripts/compat_clients has not installed it.
-foreach(client ConfluentKafka KafkaPython DebianKafkaPython KafkaJs FranzGo)
+foreach(client ConfluentKafka KafkaPython KafkaJs FranzGo)
   weir_compat_test(${client} clients_test.${client})
 endforeach()
 

@@ -1,6 +1,5 @@
 """Unmodified Kafka client libraries against `weir serve`. Each class is a ctest test, so each is skipped alone."""
 import os
-import sys
 
 import client_cases as cases
 import served
@@ -17,15 +16,6 @@ class KafkaPython(cases.Basics, cases.Transactions, cases.ClientCase):
     @staticmethod
     def driver():
         return served.installed("python") / "bin/python", "-B", DRIVERS / "kafka_python.py"
-
-
-class DebianKafkaPython(cases.Basics, cases.ClientCase):
-    @staticmethod
-    def driver():
-        # -I: the module kafka in this folder is not the client.
-        if served.run(sys.executable, "-I", "-c", "import kafka, lz4, snappy, zstandard", check=False).returncode:
-            served.skip("python3-kafka or one of its codecs is missing; scripts/setup installs them")
-        return sys.executable, "-B", DRIVERS / "kafka_python.py"
 
 
 class KafkaJs(cases.Basics, cases.Transactions, cases.ClientCase):

@@ -63,7 +63,7 @@ const all = (selector, root = document) => [...root.querySelectorAll(selector)];
 @functools.cache
 def chromium():
     if webdriver is None or not shutil.which("chromium") or not shutil.which("chromedriver"):
-        raise unittest.SkipTest("the browser tests need chromium, chromium-driver and python3-selenium")
+        raise unittest.SkipTest("the browser tests need Chromium and Selenium; run scripts/setup --browser")
     options = webdriver.ChromeOptions()
     options.binary_location = shutil.which("chromium")
     for flag in ("--headless=new", "--window-size=1280,900", "--disable-gpu", "--disable-dev-shm-usage",
@@ -72,6 +72,7 @@ def chromium():
                  *(["--no-sandbox"] if os.geteuid() == 0 else [])):
         options.add_argument(flag)
     options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})
+    # Given the path of a driver, Selenium downloads none.
     driver = webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options)
     atexit.register(driver.quit)
     driver.set_script_timeout(TIMEOUT)

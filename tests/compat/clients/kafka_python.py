@@ -1,4 +1,4 @@
-"""Drives kafka-python 3, or version 2.0, which has no transactions and other results of administration (README.md)."""
+"""Drives kafka-python (README.md)."""
 import kafka
 from driver import SERVER, Driver, emit
 from kafka.admin import ConfigResource, NewPartitions, NewTopic
@@ -25,9 +25,8 @@ class Listener(kafka.ConsumerRebalanceListener):
         emit("assigned", self.member, *(one.partition for one in assigned))
 
 
-class Common(Driver):
+class KafkaPython(Driver):
     admin = kafka.KafkaAdminClient(bootstrap_servers=SERVER)
-    consumer_settings = {}
 
     def create(self, topic, count):
         self.admin.create_topics([NewTopic(topic, int(count), 1)])
@@ -53,37 +52,14 @@ class Common(Driver):
         producer.close()
 
     def consume(self, member, group, topic, stop):
-        consumer = new_consumer(group, **self.consumer_settings)
+        consumer = new_consumer(group, isolation_level="read_committed")
         consumer.subscribe([topic], listener=Listener(member))
         while not stop.is_set():
-            # Version 3 can drop the result of a join that finishes between two polls.
+            # The client can drop the result of a join that finishes between two polls.
             for records in consumer.poll(300 if consumer.assignment() else 10_000).values():
                 for record in records:
                     emit("record", member, record.value.decode())
         consumer.close()
-
-
-class Version2(Common):
-    def get(self, topic, name):
-        (response,) = self.admin.describe_configs([ConfigResource("TOPIC", topic)])
-        return [entry[1] for entry in response.resources[0][4] if entry[0] == name]
-
-    def groups(self):
-        return [group for group, _ in self.admin.list_consumer_groups()]
-
-    def members(self, group):
-        return [len(self.admin.describe_consumer_groups([group])[0].members)]
-
-    def delete_group(self, group):
-        self.admin.delete_consumer_groups([group])
-
-    def committed(self, group, topic):
-        offsets = self.admin.list_consumer_group_offsets(group)
-        return [sum(one.offset for partition, one in offsets.items() if partition.topic == topic)]
-
-
-class Version3(Common):
-    consumer_settings = {"isolation_level": "read_committed"}
 
     def get(self, topic, name):
         return [self.admin.describe_configs([ConfigResource("TOPIC", topic)])["topic"][topic][name]["value"]]
@@ -128,4 +104,4 @@ class Version3(Common):
         consumer.close()
 
 
-(Version2 if kafka.__version__.startswith("2.0.") else Version3)().run()
+KafkaPython().run()

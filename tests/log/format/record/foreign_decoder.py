@@ -13,8 +13,7 @@ try:
     import zstandard  # noqa: F401
     from kafka.record.memory_records import MemoryRecords
 except ImportError as missing:
-    packages = "python3-kafka python3-lz4 python3-snappy python3-zstandard"
-    print(f"{missing}; run: apt-get install {packages}", file=sys.stderr)
+    print(f"{missing}; run scripts/setup", file=sys.stderr)
     sys.exit(3)
 
 

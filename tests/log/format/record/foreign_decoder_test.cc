@@ -80,9 +80,11 @@ Output read_with_kafka_python(const std::string& bytes) {
   const std::string path =
       (std::filesystem::temp_directory_path() / fmt::format("weir-batches-{}", getpid())).string();
   std::ofstream(path, std::ios::binary) << bytes;
-  // Debian's interpreter, which has Debian's packages.
+  // The interpreter into which scripts/setup installs the tests' packages, or else the default one.
   const Output output =
-      run("/usr/bin/python3 " WEIR_TEST_DATA "/../log/format/record/foreign_decoder.py " + path);
+      run("PATH=\"${XDG_CACHE_HOME:-$HOME/.cache}/weir/python/bin:$PATH\" python3 " WEIR_TEST_DATA
+          "/../log/format/record/foreign_decoder.py " +
+          path);
   std::filesystem::remove(path);
   return output;
 }
