@@ -1,4 +1,4 @@
-# Everything that scripts/demo and scripts/test need, from conda-forge. It takes neither apt nor root:
+# The tools and libraries that scripts/demo and scripts/test need, from conda-forge. It takes neither apt nor root:
 #
 #   conda env create --file environment.yml && conda activate weir
 #
@@ -9,21 +9,22 @@ channels:
   - nodefaults
 dependencies:
   # Tools. Activating gxx_linux-64 sets CXX; on Arm, replace it with gxx_linux-aarch64.
-  - gxx_linux-64 >=12
+  - gxx_linux-64 >=16
   - gxx
   - binutils
   - sysroot_linux-64 >=2.28
   - ccache
-  - cmake >=3.25
+  - cmake >=4.4
   - mold
   - ninja
   - pkg-config
-  - python >=3.11
+  - python >=3.15
   # Libraries
   - bzip2
   - cli11
   - expat
   - fmt >=9
+  - isa-l
   - libboost-devel >=1.81
   - libcurl >=7.87
   - libiconv
@@ -46,13 +47,8 @@ dependencies:
   - xxhash
   - zlib
   - zstd
-  # Tests
+  # Tests. scripts/setup installs their Python packages with pip.
   - file
   - git
   - gmock
   - gtest
-  - kafka-python
-  - lz4
-  - python-snappy
-  - pyyaml
-  - zstandard

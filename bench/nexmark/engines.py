@@ -101,7 +101,8 @@ def fetch_flink() -> Path:
     wanted, fetched = HERE / "pom.xml", jars / "pom.xml"
     if not fetched.exists() or fetched.read_bytes() != wanted.read_bytes():
         print(f"nexmark: fetching Flink {FLINK_VERSION} into {jars}", file=sys.stderr)
-        command = ["mvn", "-q", "-B", "-f", str(wanted), "dependency:copy-dependencies", f"-DoutputDirectory={jars}"]
+        command = ["mvn", "-q", "-B", "-f", str(wanted), "validate", "dependency:copy-dependencies",
+                   f"-DoutputDirectory={jars}"]
         if subprocess.run(command, stdin=subprocess.DEVNULL, stdout=sys.stderr, check=False).returncode != 0:
             sys.exit("nexmark: Maven could not fetch Flink (see above); --only weir runs without it")
         shutil.copyfile(wanted, fetched)

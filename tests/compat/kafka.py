@@ -26,8 +26,8 @@ def missing():
         return "there is no JRE (java); scripts/setup --compat installs one"
     shown = subprocess.run([JAVA, "-version"], capture_output=True, text=True, check=False).stderr
     version = re.search(r'version "(\d+)', shown)
-    if version is None or int(version.group(1)) < 17:
-        return f"Kafka {VERSION} needs Java 17, {JAVA} is: {shown.splitlines()[:1]}"
+    if version is None or int(version.group(1)) < 25:
+        return f"the tests need Java 25, {JAVA} is: {shown.splitlines()[:1]}"
     for jar in (f"kafka_2.13-{VERSION}.jar", f"kafka-tools-{VERSION}.jar", f"kafka-storage-{VERSION}.jar"):
         if not os.path.exists(os.path.join(JARS, jar)):
             return f"{jar} is not in {JARS}; scripts/compat_jars fetches it"

@@ -1,4 +1,3 @@
-// Go 1.21 and later download the toolchain that is named here.
 module franz
 
 go 1.27.0
