@@ -32,7 +32,8 @@ def run_python_tool(tool: str, options: list[str], scopes: list[Scope]) -> Itera
 
 def lint_python(scopes: list[Scope]) -> Iterator[Finding]:
     yield from run_python_tool("ruff", ["check", "--no-cache", "--output-format=concise"], scopes)
-    mypy = ["--strict", "--allow-untyped-calls", "--follow-imports=silent", f"--cache-dir={CACHE / 'mypy'}"]
+    mypy = ["--strict", "--python-version=3.15", "--allow-untyped-calls", "--follow-imports=silent",
+            f"--cache-dir={CACHE / 'mypy'}"]
     yield from run_python_tool("mypy", mypy, [scope for scope in scopes if not scope.path.startswith("tests/")])
 
 

@@ -9,7 +9,6 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -20,8 +19,7 @@ from pathlib import Path
 from compile_groups import Source, grouped, headers_of, text_of
 from lint_scope import Finding, Scope, git, is_test_code
 
-# Version 22 does not run its checks on system headers, which makes it several times faster.
-TIDY = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy-19"
+TIDY = "clang-tidy-22"
 GROUP_FILES_MAX = 24
 DIAGNOSTIC = re.compile(r"^(.+?):(\d+):\d+: (?:fatal )?(?:error|warning): (.*)$", re.MULTILINE)
 # A preprocessor directive resets readability-duplicate-include.

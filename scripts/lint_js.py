@@ -25,7 +25,8 @@ def install_tools(folder: Path) -> Path:
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
         shutil.copy(wanted, folder / "package.json")
-        command = ["npm", "install", "--no-package-lock", "--ignore-scripts", "--no-audit", "--no-fund"]
+        command = ["npm", "install", "--engine-strict", "--no-package-lock", "--ignore-scripts", "--no-audit",
+                   "--no-fund"]
         result = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
         if result.returncode != 0:
             sys.exit(f"{result.stdout}{result.stderr}lint: npm install failed in {folder}")

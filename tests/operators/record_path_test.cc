@@ -62,7 +62,7 @@ class RecordPath : public ::testing::Test {
   void fill() {
     std::vector<std::string> values(kPerPartition);
     std::vector<RecordRef> records;
-    for (int time = 0; std::string & value : values) {
+    for (int time = 0; std::string& value : values) {
       value = bid_text(time % 2 == 0 ? "a" : "b", time);
       records.push_back({.key = {}, .value = ByteView(value), .timestamp = 1, .headers = {}});
       ++time;
