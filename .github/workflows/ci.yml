@@ -49,9 +49,33 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v5  # the linters need a newer one than Debian has
+      # With it, scripts/setup installs g++, CMake and Python, and scripts/compat_minio the S3 server.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: tests/compat/clients/go.mod
+          cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: actions/setup-node@v5
         with:
           node-version: 26
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
+      # .ci/run skips the tests whose servers or clients it cannot install. This step fails instead.
+      - name: Install the toolchain, MinIO, Kafka and its clients
+        run: |
+          scripts/setup --compat --clients
+          scripts/compat_minio
+          scripts/compat_jars
+          scripts/compat_clients
       - uses: actions/cache@v5
         with:
           path: /var/cache/ccache

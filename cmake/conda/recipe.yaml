@@ -15,23 +15,23 @@ build:
     - >-
       cmake -G Ninja -B build $CMAKE_ARGS -DCMAKE_BUILD_TYPE=RelWithDebInfo
       -DCMAKE_CXX_FLAGS_RELWITHDEBINFO="-O2 -DNDEBUG" -DWEIR_BUILD_TESTS=OFF -DWEIR_GROUP_FILES=32
-    - cmake --build build --target weir_libraries weir_man_page weir-parquet
-    - for component in programs parquet development; do cmake --install build --component $component; done
+    - cmake --build build
+    - for component in libraries programs parquet development; do cmake --install build --component $component; done
 
 requirements:
   build:
     - ${{ compiler('cxx') }}
     - ${{ stdlib('c') }}
-    - cmake >=3.25
+    - cmake >=4.4
     - ninja
     - pkg-config
-    - python >=3.11
-  # Weir's libraries are static, so a program that links them also needs the headers and libraries that they use.
+    - python >=3.15
   host:
     - bzip2
     - cli11
     - expat
     - fmt >=9
+    - isa-l
     - libboost-devel >=1.81
     - libcurl >=7.87
     - libiconv
@@ -54,16 +54,12 @@ requirements:
     - xxhash
     - zlib
     - zstd
+  # The host packages add their shared libraries themselves. Weir's headers include Boost, nlohmann-json and fmt.
   run:
-    - expat
+    - ${{ pin_compatible('isa-l', upper_bound='x') }}
     - ${{ pin_compatible('libboost-devel', upper_bound='x.x') }}
-    - liblzma-devel
     - ${{ pin_compatible('nlohmann_json', upper_bound='x.x') }}
-    - pkg-config
-    - re2
-    - tbb-devel
     - tzdata
-    - zlib
 
 # Each test runs in a new environment, which has only the package and the test's own requirements.
 tests:
@@ -76,7 +72,7 @@ tests:
       run:
         - ${{ compiler('cxx') }}
         - ${{ stdlib('c') }}
-        - cmake
+        - cmake >=4.4
         - ninja
     files:
       recipe:
@@ -89,6 +85,6 @@ tests:
       - test "$(head -c 4 counts.parquet)" = PAR1
 
 about:
-  summary: Ordered, stateful stream processing for C++20 with a replicated, Kafka-format log built in
+  summary: Ordered, stateful stream processing for C++23 with a replicated, Kafka-format log built in
   license: Apache-2.0
   license_file: LICENSE

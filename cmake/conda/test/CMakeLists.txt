@@ -1,5 +1,5 @@
 # The README's program, built against the installed package.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(count_words LANGUAGES CXX)
 
 find_package(weir REQUIRED COMPONENTS main)
