@@ -16,7 +16,7 @@ build:
       cmake -G Ninja -B build $CMAKE_ARGS -DCMAKE_BUILD_TYPE=RelWithDebInfo
       -DCMAKE_CXX_FLAGS_RELWITHDEBINFO="-O2 -DNDEBUG" -DWEIR_BUILD_TESTS=OFF -DWEIR_GROUP_FILES=32
     - cmake --build build
-    - for component in libraries programs parquet development; do cmake --install build --component $component; done
+    - cmake --install build
 
 requirements:
   build:

@@ -59,7 +59,7 @@ class OperatorMistakes(unittest.TestCase):
         source = PRELUDE + "".join(f"void f{i}(weir::Stream<int, Text> s, weir::Table<int, Text> t) {{ {call}; }}\n"
                                    for i, (call, _) in enumerate(MISTAKES))
         includes = [f"-I{ROOT / part / 'include'}" for part in ("runtime", "state", "operators")]
-        messages = subprocess.run([compiler, "-std=c++20", "-fsyntax-only", *options, *includes, "-xc++", "-"],
+        messages = subprocess.run([compiler, "-std=c++23", "-fsyntax-only", *options, *includes, "-xc++", "-"],
                                   input=source, capture_output=True, text=True, check=False,
                                   env={**os.environ, "LC_ALL": "C"}).stderr
         errors = [line for line in messages.splitlines() if "error:" in line]
@@ -72,4 +72,5 @@ class OperatorMistakes(unittest.TestCase):
         self.check("g++")
 
     def test_clang(self):
-        self.check("clang++-19", "-ferror-limit=0")
+        libgcc = subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True)
+        self.check("clang++-22", f"--gcc-install-dir={os.path.dirname(libgcc)}", "-ferror-limit=0")

@@ -96,7 +96,7 @@ class SerdeCompilation(support.Case):
     def compile(self, source):
         compiler = next(filter(shutil.which, (os.environ.get("CXX", "c++"), "g++", "clang++")))
         includes = [f"-I{ROOT / part / 'include'}" for part in ("runtime", "state", "operators")]
-        return subprocess.run([compiler, "-std=c++20", "-fsyntax-only", *includes, "-xc++", "-"], input=source,
+        return subprocess.run([compiler, "-std=c++23", "-fsyntax-only", *includes, "-xc++", "-"], input=source,
                               capture_output=True, text=True, check=False, env={**os.environ, "LC_ALL": "C"}).stderr
 
     def test_each_missing_serde_is_one_error_that_names_the_type(self):

@@ -49,11 +49,13 @@ class DemoPreset(unittest.TestCase):
         script = folder / "choose.cmake"
         script.write_text(f'include("{ROOT}/cmake/LocalCompiler.cmake")\nmessage("${{CMAKE_CXX_COMPILER}}")')
         # CMake itself reads $CXX if no compiler is set.
-        for added, cxx, chosen in [("g++", "", "g++"), ("clang++-19", "", "clang++-19"), ("c++", "c++", "")]:
-            (folder / added).touch(0o755)
+        clang = f"clang++-22;--gcc-install-dir={folder.resolve()}"
+        for added, cxx, chosen in [("g++", "", "g++"), ("clang++-22", "", clang), ("c++", "c++", "")]:
+            (folder / added).write_text(f"#!/bin/sh\necho {folder}/libgcc.a\n")
+            (folder / added).chmod(0o755)
             result = subprocess.run([shutil.which("cmake"), "-P", script], env={"PATH": str(folder), "CXX": cxx},
                                     capture_output=True, text=True, check=True)
-            self.assertEqual(os.path.basename(result.stderr.strip()), chosen)
+            self.assertEqual(result.stderr.strip(), chosen)
 
 
 if __name__ == "__main__":

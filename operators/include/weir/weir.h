@@ -24,7 +24,7 @@
 ///
 /// @mainpage Weir C++ API
 ///
-/// Weir is ordered, stateful stream processing for C++20 with a Kafka-format log. Include
+/// Weir is ordered, stateful stream processing for C++23 with a Kafka-format log. Include
 /// `<weir/weir.h>` and link `weir::weir`. Start with these ten types:
 ///
 /// - `weir::Topic` names a topic and the types of its keys and values.
