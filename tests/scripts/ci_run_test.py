@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-SCRIPTS = ["setup", "check", "compat_minio", "compat_promtool", "compat_jars", "compat_clients"]
+SCRIPTS = ["setup", "check", "compat_minio", "compat_promtool", "compat_jars", "compat_clients", "environment.sh"]
 PASSING = "echo 'Tests: 10 passed, 0 failed, 2 skipped'"
 
 
