@@ -59,6 +59,7 @@ endforeach()
 target_link_libraries(weir PRIVATE weir::registry_client weir::registry weir::import_postgres weir::report
                       weir::console weir::main)
 target_link_libraries(console_demo PRIVATE weir::console)
+target_link_libraries(orders PRIVATE weir::main)
 target_link_libraries(word_count PRIVATE weir_word_count)
 
 include(InstallPrograms)

@@ -89,8 +89,9 @@ class Orders(Case):
         self.assertEqual(self.orders(orders=[order], payments=payments), [("unknown", "2024-03-02", "1.00", "1")])
         self.assertIn("3 payments not counted", self.stderr)
         # The first order makes the payment go before its own order.
-        self.orders(orders=[order | {"id": "late", "time": "2024-05-01"}, order | {"id": "p"}],
-                    payments=[payments[-1] | {"order": "p"}])
+        late = json.dumps(order | {"id": "late", "time": "2024-05-01"})
+        self.weir("produce", "orders", "--parse-key", stdin=f"late\t{late}\n".encode())
+        self.orders(orders=[order | {"id": "p"}], payments=[payments[-1] | {"order": "p"}])
         self.assertNotIn("not counted", self.stderr)
 
     def test_misplaced_payments_are_reported_with_a_remedy(self):

@@ -130,6 +130,24 @@ class Orders(Case):
         self.assertEqual(self.orders("--grace", "1s", "--partitions", "2", *files),
                          revenue_by_sql(customers, orders, payments))
 
+    def test_files_are_sent_in_time_order(self):
+        customers, orders, payments = random_shop(random.Random(3))
+        files = self.files(customers=customers, orders=orders, payments=payments)
+        self.assertEqual(self.orders("--grace", "1s", "--partitions", "2", *files),
+                         revenue_by_sql(customers, orders, payments))
+
+    def test_customers_from_a_pipe_precede_the_files(self):
+        customers, orders, payments = random_shop(random.Random(4))
+        files = self.files(orders=orders, payments=payments)
+        self.assertEqual(self.orders("--customers", "-", *files, stdin=json_lines(customers)),
+                         revenue_by_sql(customers, orders, payments))
+
+    def test_a_file_without_a_valid_line_does_not_stop_the_others(self):
+        files = self.files(customers=[{"id": "c"}], orders=[{"id": "o", "customer": "c", "time": "2026-03-01"}],
+                           payments=[{"order": "o", "amount": 1, "time": "2026-03-01T00:30:00Z"}])
+        self.assertEqual([(row["region"], row["payments"]) for row in self.orders(*files, code=1)], [("unknown", 1)])
+        self.assertIn('customers:1: skipped: "region"', self.stderr)
+
     def test_invalid_lines_are_reported_and_the_rest_counts(self):
         files = self.files(orders=[{"id": "o", "customer": "c", "time": "2026-03-01"}])
         valid = {"order": "o", "amount": "-0.05", "time": "2026-03-02T00:30:00+01:00"}
@@ -137,7 +155,8 @@ class Orders(Case):
         rows = self.orders(*files, "--payments", "-", stdin=text, code=1)
         self.assertEqual([(row["region"], row["start"], row["revenue"] * 100) for row in rows],
                          [("unknown", "2026-03-01T00:00:00Z", -5)])
-        for part in ('line 1: "amount"', 'line 2: "time"', 'line 3: "order"', "line 5: expected"):
+        for part in ('stdin:1: skipped: "amount"', 'stdin:2: skipped: "time"', 'stdin:3: skipped: "order"',
+                     "stdin:5: skipped: expected", "skipped 4 invalid lines"):
             self.assertIn(part, self.stderr)
 
     def test_a_payment_in_the_future_does_not_stop_the_others(self):
@@ -145,7 +164,7 @@ class Orders(Case):
         future = valid | {"time": "2925-03-01"}
         files = self.files(orders=[{"id": "o", "customer": "c", "time": "2025-03-01"}], payments=[future, valid])
         self.assertEqual([row["payments"] for row in self.orders(*files, code=1)], [1])
-        self.assertIn('line 1: "time" is more than an hour in the future', self.stderr)
+        self.assertIn('payments:1: skipped: "time" is more than an hour in the future', self.stderr)
         keyed = "".join(f"o={json.dumps(payment)}\n" for payment in (future, valid))
         self.run_program("weir", "produce", "payments", "--key-separator", "=", stdin=keyed.encode())
         self.assertEqual([row["payments"] for row in self.orders()], [2])

@@ -139,7 +139,9 @@ class FileRecords {
 
   LineInput::Options line_options() const {
     using Content = LineInput::Content;
-    const Content lines = type_.layout == "bytes" ? Content::kBytes : Content::kText;
+    const bool is_json_lines = how_.type.is_json && format_.input_format == "jsonl";
+    const Content text = is_json_lines ? Content::kJson : Content::kText;
+    const Content lines = type_.layout == "bytes" ? Content::kBytes : text;
     LineInput::Options options{has_objects() ? Content::kObjects : lines, kLineBytesMax};
     for (const SchemaField& field : column_layout().fields) {
       options.members.push_back(field.name);

@@ -27,8 +27,15 @@ Result<std::unique_ptr<FollowedInput>> FollowedInput::open(const std::string& pr
                                                            const cli::CommonOptions& common,
                                                            const FileOptions& files) {
   WEIR_TRY_ASSIGN(std::vector<InputSource> sources, input_sources(files, topics));
-  std::unique_ptr<FollowedInput> input(new FollowedInput(
-      std::move(sources.front()), topics, settings, notices_of(program, topics, common)));
+  return open(std::move(sources.front()), topics, settings, notices_of(program, topics, common));
+}
+
+Result<std::unique_ptr<FollowedInput>> FollowedInput::open(InputSource source,
+                                                           const internal::UserTopics& topics,
+                                                           const AppOptions& settings,
+                                                           cli::Notices notices) {
+  std::unique_ptr<FollowedInput> input(
+      new FollowedInput(std::move(source), topics, settings, std::move(notices)));
   const FileInput& file = input->file();
   WEIR_TRY(input->input_.check_source(input->source_));
   WEIR_TRY_ASSIGN(auto opened, cli::open_input(file.path, file.format));

@@ -29,6 +29,11 @@ class FollowedInput final : private cli::InputFile::Feed {
                                                      const AppOptions& settings,
                                                      const cli::CommonOptions& common,
                                                      const FileOptions& files);
+  // The same for a source that is not one of run_main()'s options.
+  static Result<std::unique_ptr<FollowedInput>> open(InputSource source,
+                                                     const internal::UserTopics& topics,
+                                                     const AppOptions& settings,
+                                                     cli::Notices notices);
 
   const FileInput& file() const { return source_.file; }
   bool is_pipe() const { return pipe_ != nullptr; }

@@ -54,6 +54,9 @@ class SortedInput {
   // Errors: kInvalidArgument (a topic or an option), kInvalidRecord with the file and the line,
   // unless the error policies skip such records, kNotFound, kIo.
   Status read(const std::vector<InputSource>& sources, FileProgress* progress = nullptr);
+  // Instead of read(): reads one source, and does not judge its records as a whole.
+  // Requires: check_source() accepts it.
+  Status read_source(const InputSource& source, FileProgress* progress);
   using Visitor = std::function<Status(const Record&)>;
   // Instead of read(): visits each record of an open file as soon as its line is complete. Lines
   // for which `wants` returns false are ignored. Errors: as read(), and those of the functions.
@@ -98,7 +101,6 @@ class SortedInput {
     bool keeps_order = false;
   };
 
-  Status read_source(const InputSource& source, FileProgress* progress);
   Status check(const Target& target, RowDecoder& decoder, InputLine& line, Timestamp timestamp);
   Status add(const Target& target, RowDecoder& decoder, InputLine& line);
   Status skip(const Error& problem, std::uint64_t line);

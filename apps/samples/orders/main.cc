@@ -2,7 +2,7 @@
 #include "apps/lib/cli/program.h"
 #include "apps/samples/common/sample_program.h"
 #include "apps/samples/common/window_table.h"
-#include "apps/samples/orders/event_feeder.h"
+#include "apps/samples/orders/event_files.h"
 #include "apps/samples/orders/events.h"
 #include "apps/samples/orders/pipeline.h"
 #include "apps/samples/orders/revenue.h"
@@ -90,7 +90,7 @@ int run(int argc, char** argv) {
               "region", {"revenue", "payments"}, revenue_numbers, revenue_numbers},
           periods.windows(), periods.grace)};
   if (!files.customers.empty() || !files.orders.empty() || !files.payments.empty()) {
-    program.open_feeder = [&](Backend&) { return EventFeeder::open(files, topics); };
+    program.open_feeder = [&](Backend&) { return open_event_files(files, topics); };
   }
   code = cli::run_sample(std::move(program), std::move(results), options);
   if (!options.common.quiet) {
