@@ -326,7 +326,9 @@ Result<log::ProducerOptions> read_options(const ProduceOptions& options) {
   if (options.compression) {
     settings["compression.type"] = *options.compression;
   }
-  return log::ProducerOptions::parse(settings);
+  WEIR_TRY_ASSIGN(log::ProducerOptions producing, log::ProducerOptions::parse(settings));
+  producing.stops_at_failure = true;
+  return producing;
 }
 
 Status send_all(LogHandle& log, const ProduceOptions& options,

@@ -1,6 +1,7 @@
 """The weir tool as a user runs it: every command, good and bad input, exit codes."""
 import json
 import os
+import random
 import shutil
 import subprocess
 import unittest
@@ -49,6 +50,15 @@ class Records(Case):
         self.assertGreater(records[0]["timestamp"], 1_600_000_000_000)
         self.assertEqual(self.weir("consume", "t", "--partition", "0"), b"")
         self.assertEqual(self.weir("consume", "t", "--print-key", "--separator", ":", "--max-messages", "1"), b"k:v\n")
+
+    def test_nothing_is_written_behind_a_rejected_batch(self):
+        # Only the append can tell that a compressed record is too large.
+        self.weir("topic", "create", "t", "--config", "max.message.bytes=1000")
+        noise = random.Random(1).randbytes(4000).hex().encode()
+        self.assert_fails(1, "max.message.bytes", arguments=("produce", "t", "--compression", "gzip"),
+                          stdin=b"before\n" + noise + b"\n" + b"behind\n" * 100)
+        self.assertNotIn("was not written", self.stderr)
+        self.assertEqual(self.weir("consume", "t"), b"before\n")
 
     def test_a_line_without_a_key_is_a_null_key(self):
         self.weir("topic", "create", "t")

@@ -282,6 +282,7 @@ class Run {
       }
       log::ProducerOptions options;
       options.batch_size = 64 << 10;
+      options.stops_at_failure = true;
       WEIR_TRY_ASSIGN(producer_, log::Producer::open(log_->backend(), options));
       return {};
     };

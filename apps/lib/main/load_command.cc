@@ -107,6 +107,7 @@ Status FileLoad::run_on(cli::LogHandle& log, ProgramRegistry& registry) {
   WEIR_TRY(open(log.backend(), registry));
   log::ProducerOptions options;
   options.batch_size = 64 << 10;
+  options.stops_at_failure = true;
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
                   log::Producer::open(log.backend(), options));
   const Status sent = run(*producer, {});
@@ -160,7 +161,10 @@ Status FileLoad::run(log::Producer& producer, const std::string& /*topic*/) {
     }
     return send(producer, targets.at(record.topic), record);
   });
-  WEIR_TRY(producer.flush());
+  if (Status flushed = producer.flush(); !flushed.ok()) {
+    return std::move(flushed).error().with_context(
+        "the load is incomplete, and another --load would repeat the records that were written");
+  }
   progress.reset();
   if (order_.has_value()) {
     order_->finish();
