@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <csignal>
@@ -410,6 +411,95 @@ TEST(Receive, ASlowCallbackDelaysOnlyTheDrain) {
   may_return.count_down();
   EXPECT_TRUE(succeeds(app.close(kPatience)));
   EXPECT_THAT(received, ElementsAre(1, 1, 1));
+}
+
+// Each result makes the callback send the next record, so the last ones are sent during close().
+TEST(Close, InMemoryDeliversWhatCallbacksSendMeanwhile) {
+  Numbers received;
+  EmbeddedApp app = start(lengths(), {.application_id = "app"}).value();
+  const auto take = [&](const auto& out) {
+    received.push_back(out.value);
+    EXPECT_TRUE(out.value == 6 || app.send(kIn, "a", Text(received.size() + 1, 'x')).ok());
+  };
+  ASSERT_TRUE(app.receive(kOut, take).ok());
+  ASSERT_TRUE(app.send(kIn, "a", "x").ok());
+  EXPECT_TRUE(succeeds(app.close(kPatience)));
+  EXPECT_THAT(received, ElementsAre(1, 2, 3, 4, 5, 6));
+}
+
+// One record is always on its way, until send() refuses the next.
+TEST(Close, InMemoryDeliversWhatOtherThreadsSendUntilItRefuses) {
+  int accepted = 0;
+  int received = 0;
+  EmbeddedApp app = start(lengths(), {.application_id = "app"}).value();
+  const auto take = [&](const auto& /*out*/) {
+    ++received;
+    const Status sent =
+        std::async(std::launch::async, [&] { return app.send(kIn, "a", "x"); }).get();
+    if (sent.ok()) {
+      ++accepted;
+    } else {
+      expect_error(sent, Errc::kClosed, "is closing");
+    }
+  };
+  ASSERT_TRUE(app.receive(kOut, take).ok());
+  ASSERT_TRUE(app.send(kIn, "a", "x").ok());
+  EXPECT_TRUE(succeeds(app.close(kPatience)));
+  EXPECT_EQ(received, 1 + accepted);
+}
+
+TEST(Close, InMemoryTimesOutIfACallbackNeverStopsSending) {
+  EmbeddedApp app = start(lengths(), {.application_id = "app"}).value();
+  const auto take = [&](const auto& /*out*/) { EXPECT_TRUE(app.send(kIn, "a", "x").ok()); };
+  ASSERT_TRUE(app.receive(kOut, take).ok());
+  ASSERT_TRUE(app.send(kIn, "a", "x").ok());
+  expect_error(app.close(milliseconds(500)), Errc::kTimedOut, "had records left");
+}
+
+// The results of one record overflow the exchange, and the rest follows through the topic.
+TEST(Start, KeepsTheOrderOfResultsThatOverflowAnExchange) {
+  constexpr KvStore<Text, std::int64_t> kInOrder{"in-order"};
+  Numbers results(30'000);
+  std::iota(results.begin(), results.end(), 0);
+  StreamBuilder builder;
+  builder.from(kIn)
+      .flat_map_values([&results](const Text& /*value*/) { return results; })
+      .group_by([](std::int64_t /*number*/) { return Text("all"); })
+      .aggregate(
+          kInOrder, [] { return std::int64_t{0}; },
+          [](std::int64_t number, std::int64_t next) { return number == next ? next + 1 : next; });
+  Place place;
+  StartOptions options = place.options("directory");
+  options.partitions = 1;
+  options.settings.repartition_ahead_max_bytes = 1 << 20;
+  EmbeddedApp app = start(std::move(builder), options).value();
+  ASSERT_TRUE(app.send(kIn, "a", "x").ok());
+  ASSERT_TRUE(succeeds(app.drain(kPatience)));
+  EXPECT_EQ(app.store(kInOrder).get("all").value(), std::ssize(results));
+}
+
+// Only the append can tell that a compressed record is too large.
+TEST(Start, ContinuesAfterARejectedCallButNotAfterARejectedSend) {
+  Place place;
+  StartOptions options = place.options("directory");
+  options.partitions = 1;
+  EmbeddedApp app = start(counter(obey), options).value();
+  Admin& admin = app.backend().admin();
+  ASSERT_TRUE(succeeds(
+      admin.alter_topic("in", {{"compression.type", "gzip"}, {"max.message.bytes", "1000"}}, {})));
+  Text noise(4000, ' ');
+  std::ranges::generate(noise, [random = std::mt19937(1)]() mutable {
+    return static_cast<char>('a' + (random() % 26));
+  });
+  const Result<std::int64_t> rejected = count(app, "ann", noise);
+  ASSERT_FALSE(rejected.ok());
+  EXPECT_EQ(rejected.error().code(), Errc::kRecordTooLarge);
+  wait_until([&] { return count(app, "ann").ok(); });
+
+  ASSERT_TRUE(app.send(kIn, "ann", noise).ok());
+  app.send(kIn, "ann", "add").ignore("it is refused, or fails later");
+  expect_error(app.drain(kPatience), Errc::kRecordTooLarge, "may not be stored");
+  EXPECT_EQ(admin.offsets({"in", PartitionId(0)})->log_end, Offset(1));
 }
 
 TEST(Start, FreesRecordsInMemoryOnceTheyAreRead) {

@@ -80,12 +80,18 @@ class EmbeddedApp::Impl final : public internal::HostOwned {
 
   const std::string& id() const { return app_->options().application_id; }
   void fail(Error error);
+  static MonotonicTime deadline_after(Duration timeout) {
+    return system_clock().monotonic() + std::min<Duration>(timeout, std::chrono::years(10));
+  }
   Status check_open() const;
   Status check_outside_callback(std::string_view action) const;
+  Status check_not_closing() const;
   Status begin_sending();
+  Status submit(const log::ProducerRecord& record, log::Producer::Callback done);
   std::vector<TopicReceiver*> receivers() const;
   Status await(MonotonicTime deadline, std::string_view awaited,
                const std::function<Result<bool>()>& is_done) const;
+  Result<std::uint64_t> drain_for_close(Duration timeout);
   Status shut_down(Duration drain_timeout);
 
   // Each member uses only those before it.
@@ -94,6 +100,9 @@ class EmbeddedApp::Impl final : public internal::HostOwned {
   std::atomic<bool> has_failed_{false};
   std::atomic<bool> has_sent_{false};
   std::atomic<bool> is_closed_{false};
+  std::atomic<bool> is_closing_{false};     // only callbacks may still send
+  std::atomic<int> submitting_{0};          // threads in submit()
+  std::atomic<std::uint64_t> accepted_{0};  // records
   mutable Mutex failure_mutex_;
   Status failure_ WEIR_GUARDED_BY(failure_mutex_);
   Mutex close_mutex_;  // held throughout close(), so that a second call waits for its result
@@ -118,6 +127,8 @@ Status EmbeddedApp::Impl::open(const Topology& topology, const StartOptions& opt
   log::ProducerOptions producing;
   producing.linger_ms = 0;
   producing.batch_size = 64 << 10;
+  producing.stops_at_failure = true;
+  producing.may_resume = [this] { return !has_failed_; };  // only calls have failed
   WEIR_TRY_ASSIGN(producer_, log::Producer::open(backend(), producing));
   for (const auto& [name, input] : topics_.inputs) {
     WEIR_TRY_ASSIGN(const TopicDescription topic, backend().admin().describe_topic(name));
@@ -167,9 +178,16 @@ Status EmbeddedApp::Impl::check_outside_callback(std::string_view action) const 
                            action, id()));
 }
 
+Status EmbeddedApp::Impl::check_not_closing() const {
+  return is_closing_ && !TopicReceiver::is_calling(turn_)
+             ? Error(Errc::kClosed, fmt::format("application {} is closing; start it again", id()))
+             : Status();
+}
+
 // In memory, the first record settles which topics have readers.
 Status EmbeddedApp::Impl::begin_sending() {
   WEIR_TRY(check_open());
+  WEIR_TRY(check_not_closing());  // so that refused senders cannot keep submitting_ above zero
   if (log_.is_in_memory() && !has_sent_) {
     const MutexLock lock(mutex_);
     if (!trimmer_.has_value()) {
@@ -184,9 +202,21 @@ Status EmbeddedApp::Impl::begin_sending() {
   return {};
 }
 
+// Either this sees is_closing_, or drain_for_close() waits for it and counts the record.
+Status EmbeddedApp::Impl::submit(const log::ProducerRecord& record, log::Producer::Callback done) {
+  ++submitting_;
+  Status sent = check_not_closing();
+  if (sent.ok()) {
+    sent = order_.send(*producer_, record, std::move(done));
+  }
+  accepted_ += sent.ok() ? 1U : 0U;
+  --submitting_;
+  return sent;
+}
+
 Status EmbeddedApp::Impl::send(const log::ProducerRecord& record) {
   WEIR_TRY(begin_sending());
-  return order_.send(*producer_, record, [this](const Result<log::RecordMetadata>& written) {
+  return submit(record, [this](const Result<log::RecordMetadata>& written) {
     if (written.ok() && written->partition.partition != PartitionId(0)) {
       order_.note_partitions();  // the topic may have grown
     } else if (!written.ok()) {
@@ -237,7 +267,7 @@ Result<std::vector<internal::CallReply>> EmbeddedApp::Impl::call(log::ProducerRe
   Headers headers(request.headers);
   headers.add(internal::kCallHeader, ByteView(call->id()));
   request.headers = headers.view();
-  WEIR_TRY(order_.send(*producer_, request, [call](const Result<log::RecordMetadata>& written) {
+  WEIR_TRY(submit(request, [call](const Result<log::RecordMetadata>& written) {
     if (written.ok()) {
       call->note_written(written->partition.partition, written->offset);
     } else {
@@ -285,8 +315,7 @@ Status EmbeddedApp::Impl::await(MonotonicTime deadline, std::string_view awaited
 Status EmbeddedApp::Impl::drain(Duration timeout) {
   WEIR_TRY(check_outside_callback("drain"));
   WEIR_TRY(check_open());
-  const MonotonicTime deadline =
-      system_clock().monotonic() + std::min<Duration>(timeout, std::chrono::years(10));
+  const MonotonicTime deadline = deadline_after(timeout);
   producer_->flush().ignore("the callback of each write has reported its error");
   WEIR_TRY_ASSIGN(const std::unique_ptr<DrainWatch> watch, app_->watch_drain());
   WEIR_TRY(await(deadline, "its topology", [&watch] { return watch->done(); }));
@@ -298,9 +327,29 @@ Status EmbeddedApp::Impl::drain(Duration timeout) {
   return {};
 }
 
+// Returns how many of the accepted records are drained. In memory, those that arrive during a drain
+// would be discarded, so it repeats until the callbacks send no more.
+Result<std::uint64_t> EmbeddedApp::Impl::drain_for_close(Duration timeout) {
+  const MonotonicTime deadline = deadline_after(timeout);
+  std::uint64_t drained = accepted_;
+  WEIR_TRY(drain(timeout));
+  if (log_.is_in_memory()) {
+    is_closing_ = true;
+    WEIR_TRY(await(deadline, "its input", [&]() -> Result<bool> {
+      if (const std::uint64_t accepted = accepted_; accepted != drained) {
+        drained = accepted;
+        WEIR_TRY(drain(deadline - system_clock().monotonic()));
+      }
+      return submitting_ == 0 && accepted_ == drained;
+    }));
+  }
+  return drained;
+}
+
 // The callbacks end first, because they may send and call.
 Status EmbeddedApp::Impl::shut_down(Duration drain_timeout) {
-  Status drained = drain(drain_timeout);
+  const Result<std::uint64_t> drained_records = drain_for_close(drain_timeout);
+  Status drained = drained_records.status();
   if (!drained.ok() && is_retriable(drained.error().code()) && !log_.is_in_memory()) {
     drained = Status();  // the log keeps the rest
   }
@@ -310,6 +359,12 @@ Status EmbeddedApp::Impl::shut_down(Duration drain_timeout) {
   }
   for (TopicReceiver* const receiver : receivers()) {
     receiver->stop();
+  }
+  if (log_.is_in_memory() && drained_records.ok() && *drained_records != accepted_) {
+    drained = Error(Errc::kTimedOut,
+                    fmt::format("a callback sent records after application {} had drained, and in "
+                                "memory they are discarded; stop sending before close()",
+                                id()));
   }
   is_closed_ = true;
   producer_->close().ignore("the callback of each write has reported its error");

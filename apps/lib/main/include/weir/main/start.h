@@ -63,6 +63,7 @@ class EmbeddedApp {
   /// Queues a record. It is stored moments later, and certainly when `drain()` or `close()` has
   /// succeeded. Records reach the application in the order of `send()` and `call()`. If it merges the
   /// record's topic or partition with that of the last one, this waits until that one is stored.
+  /// After a record that cannot be written, no later one is stored.
   ///
   /// Bounds: those of `log::Producer`, which blocks while 32 MiB are not yet stored.
   ///
@@ -159,7 +160,8 @@ class EmbeddedApp {
   Status error() const;
 
   /// Drains for up to `drain_timeout`, ends the callbacks, stops the application and closes the log.
-  /// The next start continues with what is left. Later calls return the same result.
+  /// The next start continues with what is left. In memory, it also drains what is sent meanwhile;
+  /// after the first drain, only callbacks can still send. Later calls return the same result.
   ///
   /// Errors: that of `error()`; those of `App::stop()` and of closing the log; `kTimedOut` if
   /// records in memory were left; `kInvalidArgument` in a callback.
