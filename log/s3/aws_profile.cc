@@ -29,8 +29,8 @@ Sections parse_sections(std::string_view text) {
       sections.try_emplace(section);
       parent.clear();
     } else if (equals != std::string::npos && line[0] != '#' && line[0] != ';') {
-      const std::string key =
-          lower_case(weir::internal::trimmed(line.substr(0, equals), kProfileBlanks));
+      const std::string key = weir::internal::lower_case(
+          weir::internal::trimmed(line.substr(0, equals), kProfileBlanks));
       const std::string value(weir::internal::trimmed(line.substr(equals + 1), kProfileBlanks));
       const std::size_t indent = raw.find_first_not_of(" \t");
       if (!parent.empty() && indent > parent_indent) {
@@ -106,14 +106,6 @@ std::string variable(const ObjectStoreOptions& options, const std::string& name)
 std::string first_of(std::initializer_list<std::string> values) {
   const auto* found = std::ranges::find_if_not(values, &std::string::empty);
   return found == values.end() ? std::string() : *found;
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  }
-  return lower;
 }
 
 Result<AwsProfile> AwsProfile::read(const ObjectStoreOptions& options,

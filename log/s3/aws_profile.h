@@ -3,6 +3,7 @@
 #include "log/s3/signature_v4.h"
 
 #include <weir/log/object_stores.h>
+#include <weir/runtime/internal/text.h>
 
 #include <initializer_list>
 #include <string>
@@ -13,9 +14,8 @@ namespace weir::log::s3 {
 std::string variable(const ObjectStoreOptions& options, const std::string& name);
 // The first value that is not empty.
 std::string first_of(std::initializer_list<std::string> values);
-std::string lower_case(std::string_view text);
 inline bool is_true(std::string_view value) {
-  return lower_case(value) == "true";
+  return weir::internal::lower_case(value) == "true";
 }
 
 // One profile of the shared `config` and `credentials` files of the AWS tools.

@@ -2,6 +2,8 @@
 
 #include "log/s3/aws_endpoints.h"
 
+#include <weir/runtime/internal/text.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -103,9 +105,9 @@ Result<CredentialSource> instance_source(const ObjectStoreOptions& options,
   if (is_true(variable(options, "AWS_EC2_METADATA_DISABLED"))) {
     return no_credentials_found("AWS_EC2_METADATA_DISABLED is set");
   }
-  const bool is_ipv6 =
-      lower_case(first_of({variable(options, "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"),
-                           profile.value("ec2_metadata_service_endpoint_mode")})) == "ipv6";
+  const bool is_ipv6 = weir::internal::lower_case(first_of(
+                           {variable(options, "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"),
+                            profile.value("ec2_metadata_service_endpoint_mode")})) == "ipv6";
   std::optional<HttpOrigin> origin =
       parse_origin(first_of({variable(options, "AWS_EC2_METADATA_SERVICE_ENDPOINT"),
                              profile.value("ec2_metadata_service_endpoint"),

@@ -9,10 +9,10 @@
 #include <weir/operators/dead_letters.h>
 #include <weir/operators/internal/flow.h>
 #include <weir/runtime/internal/history.h>
+#include <weir/runtime/internal/text.h>
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <vector>
 
 namespace weir {
@@ -41,17 +41,10 @@ bool is_from_pipeline(const RecordView& record) {
   return is_pipeline;
 }
 
-template <class T>
-std::optional<T> number(std::string_view text) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
-                                                                  : std::nullopt;
-}
-
 std::optional<TopicPartition> source_of(const RecordView& record, std::string_view prefix) {
   const std::string_view topic = header(record, "topic", prefix);
-  const auto partition = number<std::int32_t>(header(record, "partition", prefix));
+  const auto partition =
+      weir::internal::parse_integer<std::int32_t>(header(record, "partition", prefix));
   if (topic.empty() || !partition.has_value() || *partition < 0) {
     return std::nullopt;
   }
@@ -106,7 +99,8 @@ StoredDeadLetter parse_of_session(const TopicPartition& partition, const RecordV
 StoredDeadLetter parse(const TopicPartition& partition, const RecordView& record) {
   StoredDeadLetter letter = is_from_pipeline(record) ? parse_of_pipeline(partition, record)
                                                      : parse_of_session(partition, record);
-  letter.redrive_count = number<std::uint32_t>(header(record, "redrive.count")).value_or(0);
+  letter.redrive_count =
+      weir::internal::parse_integer<std::uint32_t>(header(record, "redrive.count")).value_or(0);
   return letter;
 }
 
@@ -154,9 +148,10 @@ Result<RedrivenLetters> RedrivenLetters::read(Backend& log, const std::string& t
     const ByteView id = key.substr(0, key.find('/'));
     if (!key.starts_with(kRedriveLockPrefix) &&
         (id == own_id || id == unknown_id || own_id == unknown_id)) {
-      redriven.marks_.emplace(std::string(unknown_id).append(key.substr(id.size())),
-                              Mark{record.value.view_or_empty() == kMarkDiscarded,
-                                   number<std::uint32_t>(header(record, kMarkChecksum, ""))});
+      redriven.marks_.emplace(
+          std::string(unknown_id).append(key.substr(id.size())),
+          Mark{record.value.view_or_empty() == kMarkDiscarded,
+               weir::internal::parse_integer<std::uint32_t>(header(record, kMarkChecksum, ""))});
     }
     return {};
   };

@@ -1,12 +1,12 @@
 #include "operators/session/quarantine_format.h"
 
 #include <weir/runtime/endian.h>
+#include <weir/runtime/internal/text.h>
 #include <weir/state/serde.h>
 
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
 
 namespace weir::internal {
 namespace {
@@ -35,13 +35,6 @@ Result<std::array<std::uint64_t, N>> take_fields(ByteView& rest) {
   return fields;
 }
 
-std::optional<std::uint64_t> parse_decimal(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
-                                                                  : std::nullopt;
-}
-
 }  // namespace
 
 std::string QuarantineEntry::encode() const {
@@ -66,7 +59,8 @@ std::optional<QuarantineTicket> QuarantineTicket::read(HeadersView headers) {
   QuarantineTicket ticket;
   for (std::uint64_t* field : {&ticket.id, &ticket.sequence, &ticket.round, &ticket.partitions}) {
     const std::size_t slash = rest.find('/');
-    const std::optional<std::uint64_t> value = parse_decimal(rest.substr(0, slash));
+    const std::optional<std::uint64_t> value =
+        weir::internal::parse_integer<std::uint64_t>(rest.substr(0, slash));
     if (!value.has_value()) {
       return std::nullopt;
     }
@@ -77,7 +71,8 @@ std::optional<QuarantineTicket> QuarantineTicket::read(HeadersView headers) {
 }
 
 std::optional<std::uint64_t> number_header(HeadersView headers, std::string_view name) {
-  return parse_decimal(headers.last(name).value_or(NullableBytes()).view_or_empty());
+  return weir::internal::parse_integer<std::uint64_t>(
+      headers.last(name).value_or(NullableBytes()).view_or_empty());
 }
 
 std::string encode_held_record(const RecordView& record) {

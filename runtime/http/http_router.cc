@@ -3,6 +3,7 @@
 #include "runtime/http/http_text.h"
 
 #include <weir/runtime/internal/http_token.h>
+#include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -23,11 +24,7 @@ bool is_probe_path(std::string_view path) {
 }  // namespace
 
 void RequestHead::add_header(std::string_view name, std::string_view value) {
-  std::string lower(name);
-  for (char& c : lower) {
-    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  }
-  if (const auto [entry, is_new] = headers.emplace(std::move(lower), value); !is_new) {
+  if (const auto [entry, is_new] = headers.emplace(lower_case(name), value); !is_new) {
     entry->second.append(", ").append(value);
   }
 }

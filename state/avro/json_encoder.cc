@@ -4,6 +4,7 @@
 #include "state/avro/logical_text.h"
 #include "state/avro/schema_text.h"
 
+#include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
@@ -72,7 +73,7 @@ std::optional<std::string> decimal_bytes_of(const Node& node, const JsonTree& js
 
 std::optional<std::string> plain_bytes_of(const Node& node, const JsonTree& json) {
   if (const JsonTree* hex = json.find("hex"); hex != nullptr && json.children.size() == 1) {
-    return hex->kind == JsonKind::kString ? parse_hex(hex->text) : std::nullopt;
+    return hex->kind == JsonKind::kString ? weir::internal::parse_hex(hex->text) : std::nullopt;
   }
   switch (node.logical) {
     case Logical::kDecimal:

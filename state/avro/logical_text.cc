@@ -2,6 +2,7 @@
 
 #include "state/avro/binary.h"
 
+#include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
@@ -18,8 +19,8 @@ constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
 constexpr std::size_t kDateLength = 10;
 
 template <class Number>
-bool parse_all(std::string_view text, Number& number, int base = 10) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
+bool parse_all(std::string_view text, Number& number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   return error == std::errc() && end == text.data() + text.size();
 }
 
@@ -222,21 +223,12 @@ std::string format_uuid(ByteView bytes) {
 std::optional<std::string> parse_uuid(std::string_view text) {
   std::string digits(text);
   std::erase(digits, '-');
-  return digits.size() == 32 ? parse_hex(digits) : std::nullopt;
+  return digits.size() == 32 ? weir::internal::parse_hex(digits) : std::nullopt;
 }
 
 bool is_uuid_text(std::string_view text) {
   return text.size() == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' &&
          text[23] == '-' && parse_uuid(text);
-}
-
-std::optional<std::string> parse_hex(std::string_view text) {
-  std::string bytes;
-  for (std::uint8_t byte = 0; text.size() >= 2 && parse_all(text.substr(0, 2), byte, 16);) {
-    bytes.push_back(static_cast<char>(byte));
-    text.remove_prefix(2);
-  }
-  return text.empty() ? std::optional(std::move(bytes)) : std::nullopt;
 }
 
 }  // namespace weir::avro::detail

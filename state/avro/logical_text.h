@@ -40,6 +40,5 @@ std::string format_uuid(ByteView bytes);
 std::optional<std::string> parse_uuid(std::string_view text);
 // Whether it has the hyphens of format_uuid() too.
 bool is_uuid_text(std::string_view text);
-std::optional<std::string> parse_hex(std::string_view text);
 
 }  // namespace weir::avro::detail

@@ -96,7 +96,7 @@ std::string calendar_text(const ConnectType& type, std::int64_t ticks) {
 
 std::optional<std::string> connect_bytes(const JsonTree& value, ConnectConversion how) {
   if (const JsonTree* const hex = value.find("hex")) {
-    return avro::detail::parse_hex(hex->text);
+    return weir::internal::parse_hex(hex->text);
   }
   if (value.kind != JsonTree::Kind::kString) {
     return std::nullopt;

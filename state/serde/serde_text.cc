@@ -2,6 +2,7 @@
 #include "state/serde/json_parser.h"
 #include "state/serde/protobuf_text.h"
 
+#include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 #include <weir/state/aggregate_serde.h>
 #include <weir/state/decimal.h>
@@ -27,14 +28,6 @@ namespace {
 using weir::internal::MemberReader;
 using Decoded = std::optional<std::string>;  // nullopt: the bytes do not match the type
 
-template <class T>
-std::optional<T> parse_whole(std::string_view text, int base = 10) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
-                                                                  : std::nullopt;
-}
-
 // Neither function uses Serde<T>, which a program may have specialised.
 template <class T>
 Decoded format_number(ByteView bytes) {
@@ -47,7 +40,7 @@ Decoded format_number(ByteView bytes) {
 
 template <class T>
 Decoded encode_integer(std::string_view text) {
-  const std::optional<T> value = parse_whole<T>(text);
+  const std::optional<T> value = weir::internal::parse_integer<T>(text);
   if (!value) {
     return std::nullopt;
   }
@@ -63,22 +56,10 @@ Decoded encode_bool(std::string_view text) {
   return std::string(1, text == "true" ? '\1' : '\0');
 }
 
-Decoded encode_hex(std::string_view text) {
-  std::string bytes;
-  for (; text.size() >= 2; text.remove_prefix(2)) {
-    const std::optional<std::uint8_t> byte = parse_whole<std::uint8_t>(text.substr(0, 2), 16);
-    if (!byte) {
-      return std::nullopt;
-    }
-    bytes.push_back(static_cast<char>(*byte));
-  }
-  return text.empty() ? Decoded(bytes) : std::nullopt;
-}
-
 // Hex takes precedence if it has the type's full width, as in version 0.1.
 template <class T>
 Decoded encode_float(std::string_view text) {
-  Decoded hex = encode_hex(text);
+  Decoded hex = weir::internal::parse_hex(text);
   T value{};
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if ((hex && hex->size() == sizeof(T)) || error != std::errc() ||
@@ -122,8 +103,10 @@ const NumberType* find_number_type(std::string_view name) {
 // The tick count if the time has no calendar form.
 Decoded format_time_point(const TypeLayout& type, ByteView bytes) {
   constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
-  const std::int64_t num = parse_whole<std::int64_t>(type.arguments[0].name).value_or(0);
-  const std::int64_t den = parse_whole<std::int64_t>(type.arguments[1].name).value_or(0);
+  const std::int64_t num =
+      weir::internal::parse_integer<std::int64_t>(type.arguments[0].name).value_or(0);
+  const std::int64_t den =
+      weir::internal::parse_integer<std::int64_t>(type.arguments[1].name).value_or(0);
   std::int64_t scaled = 0;
   if (bytes.size() != sizeof(scaled) || den <= 0 || kNanosPerSecond % den != 0 ||
       __builtin_mul_overflow(load_be<std::int64_t>(bytes.data()), num, &scaled)) {
@@ -152,8 +135,9 @@ Decoded format_time_point(const TypeLayout& type, ByteView bytes) {
 
 // Nullopt for other types.
 std::optional<int> decimal_scale(const TypeLayout& type) {
-  const int scale =
-      type.is("decimal", 1) ? parse_whole<int>(type.arguments[0].name).value_or(-1) : -1;
+  const int scale = type.is("decimal", 1)
+                        ? weir::internal::parse_integer<int>(type.arguments[0].name).value_or(-1)
+                        : -1;
   return scale >= 0 && scale <= weir::internal::kDecimalScaleMax ? std::optional(scale)
                                                                  : std::nullopt;
 }
@@ -421,13 +405,13 @@ Result<std::string> value_bytes(std::string_view layout, std::string_view text) 
     return bytes;
   }
   const NumberType* number = find_number_type(name == "timestamp" ? "long" : name);
-  const auto encode = number != nullptr ? number->encode : encode_hex;
+  const auto encode = number != nullptr ? number->encode : weir::internal::parse_hex;
   if (Decoded bytes = encode(text)) {
     return *std::move(bytes);
   }
   return Error(Errc::kInvalidArgument,
                fmt::format("'{}' is not a valid key of type {}{}", text, name,
-                           encode == encode_hex ? " (give it in hex)" : ""));
+                           encode == weir::internal::parse_hex ? " (give it in hex)" : ""));
 }
 
 }  // namespace weir::state

@@ -1,10 +1,11 @@
 #include "apps/lib/console/request_body.h"
 
+#include <weir/runtime/internal/text.h>
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <cctype>
 
 namespace weir::console {
 namespace {
@@ -43,9 +44,8 @@ bool has_json_body(const HttpRequest& request) {
     return false;
   }
   const std::string_view type = header->second;
-  return std::ranges::equal(
-      type.substr(0, type.find_first_of("; \t")), std::string_view("application/json"), {},
-      [](char c) { return static_cast<char>(std::tolower(static_cast<unsigned char>(c))); });
+  return weir::internal::lower_case(type.substr(0, type.find_first_of("; \t"))) ==
+         "application/json";
 }
 
 Result<report::Json> parse_body(const std::string& text) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/runtime/internal/text.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
@@ -10,20 +12,14 @@
 
 namespace weir::cli {
 
+using weir::internal::lower_case;
+
 inline bool is_digit(char byte) {
   return byte >= '0' && byte <= '9';
 }
 
 inline bool is_upper(char byte) {
   return byte >= 'A' && byte <= 'Z';
-}
-
-inline std::string lower_case(std::string_view text) {
-  std::string result(text);
-  for (char& byte : result) {
-    byte = is_upper(byte) ? static_cast<char>(byte - 'A' + 'a') : byte;
-  }
-  return result;
 }
 
 // Returns nullopt unless the whole text is a number without a sign.

@@ -2,6 +2,7 @@
 
 #include "apps/lib/registry/rest_errors.h"
 
+#include <weir/runtime/internal/text.h>
 #include <weir/runtime/json_text.h>
 #include <weir/state/schemas/registry_json.h>
 
@@ -10,7 +11,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 namespace weir::registry {
@@ -34,13 +34,6 @@ HttpAnswer list_answer(const std::vector<Item>& items) {
 std::string string_list(std::vector<std::string> texts) {
   std::ranges::transform(texts, texts.begin(), json_string);
   return fmt::format("[{}]", fmt::join(texts, ","));
-}
-
-std::optional<std::int32_t> parse_int32(std::string_view text) {
-  std::int32_t number = 0;
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return failed == std::errc() && end == text.data() + text.size() ? std::optional(number)
-                                                                   : std::nullopt;
 }
 
 std::string entry_or_empty(const std::map<std::string, std::string>& entries, const char* name) {
@@ -282,7 +275,8 @@ class RestCall {
     if (text.empty()) {
       return {};
     }
-    version_ = text == "latest" ? SchemaRegistry::kLatestVersion : parse_int32(text).value_or(0);
+    version_ = text == "latest" ? SchemaRegistry::kLatestVersion
+                                : weir::internal::parse_integer<std::int32_t>(text).value_or(0);
     if (*version_ <= 0 && *version_ != SchemaRegistry::kLatestVersion) {
       invalid_code_ = kInvalidVersion;
       return Error(Errc::kInvalidArgument, "a version is a number from 1, or \"latest\"");
@@ -326,8 +320,12 @@ class RestCall {
 
   template <class Item>
   std::vector<Item> page_of(std::vector<Item> items) const {
-    const std::ptrdiff_t offset = parse_int32(entry_or_empty(request_.query, "offset")).value_or(0);
-    const std::int32_t limit = parse_int32(entry_or_empty(request_.query, "limit")).value_or(-1);
+    const std::ptrdiff_t offset =
+        weir::internal::parse_integer<std::int32_t>(entry_or_empty(request_.query, "offset"))
+            .value_or(0);
+    const std::int32_t limit =
+        weir::internal::parse_integer<std::int32_t>(entry_or_empty(request_.query, "limit"))
+            .value_or(-1);
     items.erase(items.begin(),
                 items.begin() + std::clamp<std::ptrdiff_t>(offset, 0, std::ssize(items)));
     if (limit >= 0 && limit < std::ssize(items)) {
@@ -350,7 +348,8 @@ class RestCall {
     if (const auto guid = parse_schema_guid(entry_or_empty(request_.parameters, "guid"))) {
       return registry_.schema_by_guid(*guid);
     }
-    if (const auto id = parse_int32(entry_or_empty(request_.parameters, "id"))) {
+    if (const auto id = weir::internal::parse_integer<std::int32_t>(
+            entry_or_empty(request_.parameters, "id"))) {
       return registry_.schema_by_id(*id);
     }
     return Error(Errc::kNotFound, "it is neither an id nor a GUID");

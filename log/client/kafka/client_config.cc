@@ -3,10 +3,10 @@
 #include "log/client/kafka/handles.h"
 #include "log/client/kafka/token_command.h"
 
+#include <weir/runtime/internal/text.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <iomanip>
 #include <sstream>
@@ -214,21 +214,17 @@ Status take_token_command(ClientConfig& config) {
 
 // Without a token, librdkafka never connects and reports only a transport failure.
 Status check_token_source(const ClientConfig& config) {
-  const auto is = [&config](const char* name, std::string_view value) {
-    return std::ranges::equal(config.property(name), value, [](char left, char right) {
-      return std::tolower(static_cast<unsigned char>(left)) == right;
-    });
-  };
-  const bool uses_tokens =
-      config.property("sasl.mechanism") == "OAUTHBEARER" &&
-      (is("security.protocol", "sasl_ssl") || is("security.protocol", "sasl_plaintext"));
+  const std::string protocol = weir::internal::lower_case(config.property("security.protocol"));
+  const bool uses_tokens = config.property("sasl.mechanism") == "OAUTHBEARER" &&
+                           (protocol == "sasl_ssl" || protocol == "sasl_plaintext");
   if (config.oauth_token && !uses_tokens) {
     return Error(Errc::kInvalidConfig,
                  "weir.oauth.token.command and KafkaOptions::oauth_token need "
                  "sasl.mechanism=OAUTHBEARER and a "
                  "security.protocol of SASL_SSL or SASL_PLAINTEXT");
   }
-  if (uses_tokens && !config.oauth_token && !is("sasl.oauthbearer.method", "oidc") &&
+  if (uses_tokens && !config.oauth_token &&
+      weir::internal::lower_case(config.property("sasl.oauthbearer.method")) != "oidc" &&
       !config.properties.contains("enable.sasl.oauthbearer.unsecure.jwt") &&
       !config.properties.contains("plugin.library.paths")) {
     return Error(

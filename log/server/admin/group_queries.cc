@@ -4,10 +4,11 @@
 #include "log/directory/directory_share_groups.h"
 #include "log/format/protocol/error_codes.h"
 
+#include <weir/runtime/internal/text.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 
 namespace weir::log::admin {
 namespace {
@@ -209,9 +210,8 @@ Result<std::vector<SurveyedGroup>> query_group_list(ServerSession& server) {
   std::vector<SurveyedGroup> groups;
   groups.reserve(response.groups.size());
   for (const auto& listed : response.groups) {
-    std::string type = listed.group_type.empty() ? "classic" : listed.group_type;
-    std::ranges::transform(type, type.begin(),
-                           [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    std::string type =
+        listed.group_type.empty() ? "classic" : weir::internal::lower_case(listed.group_type);
     groups.push_back(
         {{listed.group_id, listed.group_state, listed.protocol_type, "", -1, {}}, std::move(type)});
   }

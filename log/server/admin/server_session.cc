@@ -2,8 +2,9 @@
 
 #include "log/format/protocol/error_codes.h"
 
+#include <weir/runtime/internal/text.h>
+
 #include <algorithm>
-#include <cctype>
 
 namespace weir::log::admin {
 namespace {
@@ -65,9 +66,7 @@ Result<std::unique_ptr<TlsContext>> client_tls(const kafka::ClientConfig& config
 }  // namespace
 
 Result<ClientSecurity> ClientSecurity::of(const kafka::ClientConfig& config) {
-  std::string name = config.property("security.protocol");
-  std::ranges::transform(name, name.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
+  const std::string name = weir::internal::upper_case(config.property("security.protocol"));
   if (!name.empty() && name != "PLAINTEXT" && name != "SSL" && name != "SASL_PLAINTEXT" &&
       name != "SASL_SSL") {
     return Error(Errc::kInvalidConfig,

@@ -4,11 +4,11 @@
 #include "log/server/broker/pending_reply.h"
 
 #include <weir/runtime/internal/member_hosts.h>
+#include <weir/runtime/internal/text.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 
 namespace weir::log::broker {
 namespace {
@@ -61,18 +61,11 @@ bool has_too_many_protocols(const protocol::JoinGroupRequest& request) {
   return request.protocols.size() > kProtocolsMax || bytes > kProtocolBytesMax;
 }
 
-std::string lower_case(std::string text) {
-  for (char& c : text) {
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
-  return text;
-}
-
 // Empty: all.
 std::set<std::string> group_filter(const std::vector<std::string>& values) {
   std::set<std::string> filter;
   for (const std::string& value : values) {
-    filter.insert(lower_case(value));
+    filter.insert(weir::internal::lower_case(value));
   }
   return filter;
 }
@@ -334,7 +327,7 @@ void GroupHandler::list(const protocol::ListGroupsRequest& request, Call& call) 
     for (const ListedGroup& listed : groups) {
       const std::string state(group_state_name(listed.state));
       const std::string type(group_type_name(listed.type));
-      if ((states.empty() || states.contains(lower_case(state))) &&
+      if ((states.empty() || states.contains(weir::internal::lower_case(state))) &&
           (types.empty() || types.contains(type)) &&
           (sees_all || access.permits(Operation::kDescribe, ResourceType::kGroup, listed.group))) {
         response.groups.push_back({listed.group, listed.protocol_type, state, type});

@@ -2,6 +2,8 @@
 
 #include "log/server/security/text_split.h"
 
+#include <weir/runtime/internal/text.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -16,11 +18,7 @@ using ProtocolMap = std::map<std::string, std::string>;
 
 // Listener names are not case-sensitive.
 std::string listener_name(std::string_view text) {
-  std::string name(text);
-  for (char& c : name) {
-    c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  }
-  return name;
+  return weir::internal::upper_case(text);
 }
 
 // "[HOST:]PORT", where an IPv6 host is in brackets.
