@@ -223,7 +223,8 @@ Status check_token_source(const ClientConfig& config) {
                  "sasl.mechanism=OAUTHBEARER and a "
                  "security.protocol of SASL_SSL or SASL_PLAINTEXT");
   }
-  if (uses_tokens && !config.oauth_token && !is("sasl.oauthbearer.method", "oidc") &&
+  if (uses_tokens && !config.oauth_token &&
+      weir::internal::lower_case(config.property("sasl.oauthbearer.method")) != "oidc" &&
       !config.properties.contains("enable.sasl.oauthbearer.unsecure.jwt") &&
       !config.properties.contains("plugin.library.paths")) {
     return Error(
