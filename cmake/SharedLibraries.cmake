@@ -34,8 +34,8 @@ set(weir_hide_templates LINKER:--version-script=${PROJECT_SOURCE_DIR}/cmake/loca
 # program or another library has.
 function(weir_add_library target)
   add_library(${target} ${weir_library_type} ${ARGN})
-  # Without DEFINE_SYMBOL, a shared library has the compiler arguments of a static one, and ccache serves both.
-  set_target_properties(${target} PROPERTIES DEFINE_SYMBOL "" INSTALL_RPATH "$ORIGIN")
+  # Shared and static libraries get the same compiler arguments, so ccache serves both.
+  set_target_properties(${target} PROPERTIES DEFINE_SYMBOL "" POSITION_INDEPENDENT_CODE ON INSTALL_RPATH "$ORIGIN")
   target_link_options(${target} PRIVATE LINKER:-Bsymbolic-functions,--gc-sections ${weir_hide_templates})
   if(NOT weir_is_instrumented)  # clang links a sanitizer's runtime into programs only
     target_link_options(${target} PRIVATE LINKER:--no-undefined)

@@ -10,17 +10,10 @@
 namespace weir {
 
 /// Returns the CRC-32C of `bytes` (Castagnoli, reflected polynomial 0x82F63B78, initial and final
-/// XOR all ones). `crc32c("123456789")` is 0xe3069283. It uses SSE4.2 with three interleaved
-/// streams if available, and slicing-by-8 otherwise.
+/// XOR all ones). `crc32c("123456789")` is 0xe3069283.
 std::uint32_t crc32c(ByteView bytes);
 
 /// Extends a checksum: `crc32c(a + b) == crc32c_extend(crc32c(a), b)`.
 std::uint32_t crc32c_extend(std::uint32_t crc, ByteView bytes);
-
-namespace internal {
-/// The portable implementation, exposed so that tests can run it on any machine.
-std::uint32_t crc32c_portable(std::uint32_t crc, ByteView bytes);
-bool crc32c_uses_hardware();
-}  // namespace internal
 
 }  // namespace weir
