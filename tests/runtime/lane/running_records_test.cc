@@ -123,7 +123,7 @@ TEST(RunningRecords, ForgetsForGoodWhatTheLogHasLost) {
 
 TEST(RunningRecords, GoesWithoutASlotWhenAllAreTaken) {
   Disk disk;
-  const auto records = disk.open(1);
+  const auto records = disk.open();
   RunningSlots& slots = records->running();
   for (std::uint32_t i = 0; i < RunningRecords::kSlotsOfWorker; ++i) {
     EXPECT_NE(slots.begin(kChat, Offset(i), 0, {}), RunningSlots::kNoSlot);
@@ -135,7 +135,7 @@ TEST(RunningRecords, GoesWithoutASlotWhenAllAreTaken) {
 
 TEST(RunningRecords, ReplacesWhatItCannotReadAndSaysSo) {
   Disk disk;
-  disk.open(1).reset();
+  disk.open().reset();
   const std::string good = *read_file(disk.files, kPath);
   std::string bad_slot = good;
   bad_slot[64 + 23] = '\x80';  // the highest byte of the first offset
