@@ -232,7 +232,7 @@ class ProtobufPrinter {
     }
     out_ += '{';
     for (const auto& [order, entry] : entries) {
-      WEIR_TRY(note_unknown_fields(*entry));
+      note_unknown_fields(*entry);
       if (entry->GetReflection()->GetUnknownFields(*entry).field_count() > 0 &&
           field.message_type()->field(1)->has_presence() &&
           !entry->GetReflection()->HasField(*entry, field.message_type()->field(1))) {
