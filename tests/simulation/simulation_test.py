@@ -182,6 +182,18 @@ class Tools(unittest.TestCase):
         done = in_virtual_time("import threading; threading.Event().wait()")
         self.assertEqual((done.returncode, done.stderr), (99, "virtual time: every thread waits without a deadline\n"))
 
+    def test_waiting_for_the_output_of_a_child_passes_the_turn(self) -> None:
+        done = in_virtual_time("""
+import subprocess, time
+began = time.monotonic()
+print(subprocess.run(["cat"], input=b"x", capture_output=True, timeout=9).stdout)
+try:
+    subprocess.run(["sleep", "1000"], capture_output=True, timeout=500)
+except subprocess.TimeoutExpired:
+    print(round(time.monotonic() - began))
+""")
+        self.assertEqual(done.stdout, "b'x'\n500\n", done.stderr)
+
     def test_a_cut_delays_and_a_reset_drops(self) -> None:
         done = in_virtual_time("""
 import control, os, socket, time

@@ -1,4 +1,4 @@
-// poll(), select() and epoll.
+// poll(), ppoll(), select() and epoll.
 #include "tests/simulation/virtual_time/polling.h"
 
 #include "tests/simulation/virtual_time/descriptors.h"
@@ -6,6 +6,7 @@
 #include "tests/simulation/virtual_time/turn.h"
 
 #include <algorithm>
+#include <climits>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/select.h>
@@ -110,6 +111,13 @@ WEIR_REPLACE(int, poll, pollfd* all, nfds_t size, int timeout_ms) {
 // NOLINTNEXTLINE(bugprone-reserved-identifier): the fortified poll()
 WEIR_REPLACE(int, __poll_chk, pollfd* all, nfds_t size, int timeout_ms, std::size_t /*bytes*/) {
   return replaced_poll(all, size, timeout_ms);
+}
+
+// Python's poll objects call it, without a signal mask.
+WEIR_REPLACE(int, ppoll, pollfd* all, nfds_t size, const timespec* timeout, const void* /*mask*/) {
+  const Nanos timeout_ms =
+      timeout == nullptr ? -1 : (length_of(*timeout) + kMillisecond - 1) / kMillisecond;
+  return replaced_poll(all, size, static_cast<int>(std::min<Nanos>(timeout_ms, INT_MAX)));
 }
 
 bool block_on(int number, int events) {
