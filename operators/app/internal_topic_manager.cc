@@ -357,7 +357,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
       KnownTopics divided = known;
       WEIR_TRY_ASSIGN(const TopicPlan planned, divide_topics(inputs, divided));
       RecordedPlan record = record_of(planned, divided);
-      choose_pre_aggregations(plan_, migrator_.recorded(), record, options_.passes);
+      choose_pre_aggregations(plan_, migrator_.recorded(), record);
       return record;
     };
     WEIR_TRY_ASSIGN(split, migrator_.choose_splits(plan_, record_with));
@@ -367,8 +367,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   if (order == RepartitionOrder::kEventTime) {
     mark_ordered(plan_, next);
   }
-  NodeFactories factories =
-      choose_pre_aggregations(plan_, migrator_.recorded(), next, options_.passes);
+  NodeFactories factories = choose_pre_aggregations(plan_, migrator_.recorded(), next);
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));
   WEIR_TRY(check_same_families(next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));

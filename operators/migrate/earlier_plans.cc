@@ -3,7 +3,7 @@
 #include "operators/commit/log_scan.h"
 #include "operators/plan/graph.h"
 
-#include <weir/state/field_codec.h>
+#include <weir/state/serde.h>
 
 #include <algorithm>
 #include <optional>

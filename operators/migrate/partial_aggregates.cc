@@ -10,9 +10,6 @@
 namespace weir::internal {
 namespace {
 
-// As in version 0.6.
-constexpr std::int32_t kPreAggregatedPartitionsMin = 8;
-
 // Other operators before the topic may move timestamps, and those behind it may see its records or
 // the time of its task.
 bool is_only_stateful_step(const Plan& plan, NodeId window) {
@@ -27,13 +24,10 @@ bool is_only_stateful_step(const Plan& plan, NodeId window) {
 }
 
 bool wants_partials(const Plan& plan, NodeId window, const RecordedPlan& recorded,
-                    const RecordedPlan::Repartition& topic, PassSet passes) {
+                    const RecordedPlan::Repartition& topic) {
   const RecordedPlan::Repartition* const before = recorded.find_repartition(topic.topic);
-  const bool is_wanted = before != nullptr ? before->value_layout.starts_with("partial<")
-                                           : passes.has(Pass::kPartialAggregates) &&
-                                                 topic.partitions >= kPreAggregatedPartitionsMin;
   // A window that is closed by a record instead of a stamp passes on the headers of that record.
-  return is_wanted && topic.is_ordered &&
+  return before != nullptr && before->value_layout.starts_with("partial<") && topic.is_ordered &&
          plan_order(plan).nodes[window].role == ReleaseRole::kFollowsStamps &&
          is_only_stateful_step(plan, window);
 }
@@ -41,7 +35,7 @@ bool wants_partials(const Plan& plan, NodeId window, const RecordedPlan& recorde
 }  // namespace
 
 NodeFactories choose_pre_aggregations(const Plan& plan, const RecordedPlan& recorded,
-                                      RecordedPlan& next, PassSet passes) {
+                                      RecordedPlan& next) {
   NodeFactories chosen;
   for (NodeId window = 0; window < plan.nodes.size(); ++window) {
     const PlanNode& node = plan.nodes[window];
@@ -57,8 +51,7 @@ NodeFactories choose_pre_aggregations(const Plan& plan, const RecordedPlan& reco
     const auto topic = std::ranges::find(
         next.repartitions, internal_topic_name(next.application_id, reader.topics.front()),
         &RecordedPlan::Repartition::topic);
-    if (topic == next.repartitions.end() ||
-        !wants_partials(plan, window, recorded, *topic, passes)) {
+    if (topic == next.repartitions.end() || !wants_partials(plan, window, recorded, *topic)) {
       continue;
     }
     topic->value_layout = offer->ends.layout.value;

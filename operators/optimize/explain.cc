@@ -27,11 +27,9 @@ std::string_view name_of(Pass pass) {
     case Pass::kHeldObjects:
       return "held objects";
     case Pass::kPanes:
-      return "panes";
-    case Pass::kPartialAggregates:
       break;
   }
-  return "partial aggregates";
+  return "panes";
 }
 
 std::string lines_of(const std::vector<PassChoice>& choices) {

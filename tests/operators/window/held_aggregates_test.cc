@@ -1,3 +1,4 @@
+#include "operators/plan/recorded_plan.h"
 #include "tests/operators/support/model_world.h"
 #include "tests/support/size_of_run.h"
 #include "tests/support/succeeds.h"
@@ -291,6 +292,16 @@ struct Pipeline : test::ModelWorld {
     EXPECT_EQ(last(changelog("s")), expected);
   }
 
+  // Leaves the choice that version 0.6 recorded for a new application with eight partitions.
+  void record_partials() {
+    internal::RecordedPlan plan;
+    plan.application_id = "m";
+    plan.repartitions = {{"m-s-repartition", "", "partial<>"}};
+    ASSERT_TRUE(succeeds(files.create_directories("/state/m")));
+    ASSERT_TRUE(succeeds(replace_file(files, "/state/m/plan.binpb", encode_recorded_plan(plan))));
+    settings.passes = test::kWithoutWaves;
+  }
+
   bool has_partials() const {
     for (std::int32_t partition = 0; partition < partitions("m-s-repartition"); ++partition) {
       for (const ModelRecord& record : read("m-s-repartition", partition)) {
@@ -411,9 +422,6 @@ TEST(HeldAggregates, AreCurrentForAJoin) {
   }
 }
 
-constexpr internal::PassSet kAsVersion6 =
-    test::kWithoutWaves.with(internal::Pass::kPartialAggregates);
-
 TEST(PlannedPreAggregation, IsNotChosenForANewApplication) {
   const Scenario scenario{.grace = 100, .regroups = true};
   Pipeline pipeline(8);
@@ -429,10 +437,11 @@ TEST(PlannedPreAggregation, MatchesTheModelAcrossCrashesAndAGrowth) {
     const Scenario scenario{.function = function, .grace = 100, .regroups = true};
     Pipeline pipeline(8);
     pipeline.disorder = scenario.grace;
-    pipeline.settings.passes = kAsVersion6;
+    pipeline.record_partials();
     ASSERT_NO_FATAL_FAILURE(pipeline.run_with_crashes(topology_of(scenario)));
     EXPECT_TRUE(pipeline.has_partials());
-    pipeline.settings.passes = function == Function::kCount ? kAsVersion6 : internal::PassSet();
+    pipeline.settings.passes =
+        function == Function::kCount ? test::kWithoutWaves : internal::PassSet();
     ASSERT_TRUE(
         succeeds(pipeline.memory.admin().alter_topic("in", {{"weir.key.hash", "murmur2"}}, {})));
     ASSERT_TRUE(succeeds(pipeline.memory.admin().grow_topic("in", 16)));
@@ -447,7 +456,7 @@ TEST(PlannedPreAggregation, KeepsLateRecordsAndHeaders) {
   std::vector<std::multiset<ModelRecord>> results;
   for (const bool has_late_topic : {false, true}) {
     Pipeline pipeline(8);
-    pipeline.settings.passes = kAsVersion6;
+    pipeline.record_partials();
     pipeline.send(600);
     ASSERT_TRUE(succeeds(pipeline.finish(topology_of({.regroups = true}, has_late_topic))));
     EXPECT_NE(pipeline.has_partials(), has_late_topic);
@@ -461,18 +470,6 @@ TEST(PlannedPreAggregation, KeepsLateRecordsAndHeaders) {
 TEST(PlannedPreAggregation, CallsNoFunctionForALateRecord) {
   EXPECT_FALSE(
       internal::hides_pre_aggregation(columns_of(Function::kTotals).list_for<Text>("s").summary));
-}
-
-TEST(PlannedPreAggregation, LeavesAnExistingApplicationAlone) {
-  const Scenario scenario{.grace = 100, .regroups = true};
-  Pipeline pipeline(8);
-  pipeline.disorder = scenario.grace;
-  pipeline.settings.passes = kAsVersion6;
-  ASSERT_NO_FATAL_FAILURE(pipeline.run_with_crashes(topology_of(scenario, true)));
-  pipeline.send(200);
-  ASSERT_TRUE(succeeds(pipeline.finish(topology_of(scenario))));
-  EXPECT_FALSE(pipeline.has_partials());
-  pipeline.expect_windows(scenario);
 }
 
 }  // namespace

@@ -14,9 +14,6 @@ enum class Pass : std::uint8_t {
   kCombinedCounts,
   kHeldObjects,
   kPanes,
-  // Windows store partial aggregates, as version 0.6 chose for new applications. It is off unless a
-  // test needs such an application, because those must be drained before their program changes.
-  kPartialAggregates,
 };
 
 // Tests and benchmarks turn passes off with it. It is no setting.
@@ -31,14 +28,13 @@ class PassSet {
   }
 
   constexpr bool has(Pass pass) const { return (bits_ & bit(pass)) != 0; }
-  constexpr PassSet with(Pass pass) const { return from_bits(bits_ | bit(pass)); }
   constexpr PassSet without(Pass pass) const { return from_bits(bits_ & ~bit(pass)); }
   friend bool operator==(const PassSet&, const PassSet&) = default;
 
  private:
   static constexpr std::uint32_t bit(Pass pass) { return 1U << static_cast<unsigned>(pass); }
 
-  std::uint32_t bits_ = bit(Pass::kPartialAggregates) - 1;
+  std::uint32_t bits_ = (2 * bit(Pass::kPanes)) - 1;
 };
 
 }  // namespace weir::internal
