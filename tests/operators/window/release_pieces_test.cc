@@ -88,7 +88,7 @@ class Alarm final : public Processor<Text, Text> {
   std::function<void(const Record<Text, Text>&)> set_;
 };
 
-enum class Pauses { kForRecords, kOnlyAtTheEnd, kNeverInOffsets };
+enum class Pauses { kForRecords, kOnlyForRecords, kOnlyAtTheEnd, kNeverInOffsets };
 
 struct Scenario {
   const char* name;
@@ -146,7 +146,7 @@ const Scenario kScenarios[] = {
      [](StreamBuilder& b) {
        return stream_of(b.table_from(kIn, KvStore<Text, Text>{"t"}).expire_after(kTen));
      },
-     Pauses::kNeverInOffsets},
+     Pauses::kOnlyForRecords},
     {"Timers",
      [](StreamBuilder& b) {
        return b.from(kIn).process([] { return std::make_unique<Alarm>(); }, Alarm::kTimers);
@@ -240,7 +240,8 @@ class Lives {
     int left = 0;
     on_result = [&] {
       if (--left <= 0 && (is_paused() || scenario_.pauses == Pauses::kNeverInOffsets)) {
-        dying->die_at(dying->calls() + world_.rng.below(8));
+        const bool must_stay_paused = pauses == 0 && scenario_.pauses == Pauses::kOnlyForRecords;
+        dying->die_at(dying->calls() + (must_stay_paused ? 0 : world_.rng.below(8)));
         left = INT32_MAX;
       }
     };
@@ -307,8 +308,10 @@ TEST_P(ReleaseInPieces, HasTheSameResultsAfterKills) {
     lives.run_to_end();
   } else {
     const int pauses_at_the_end = lives.run_with_kills(&Lives::finish);
-    EXPECT_EQ(pauses_for_records > 0, scenario.pauses == Pauses::kForRecords);
-    EXPECT_EQ(pauses_at_the_end > 0, scenario.pauses != Pauses::kNeverInOffsets);
+    EXPECT_EQ(pauses_for_records > 0,
+              scenario.pauses == Pauses::kForRecords || scenario.pauses == Pauses::kOnlyForRecords);
+    EXPECT_EQ(pauses_at_the_end > 0,
+              scenario.pauses == Pauses::kForRecords || scenario.pauses == Pauses::kOnlyAtTheEnd);
   }
   EXPECT_EQ(lives.results(), expected);
   EXPECT_FALSE(lives.is_paused());
