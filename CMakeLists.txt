@@ -6,7 +6,7 @@ set(WEIR_TEST_PARTS "" CACHE STRING "Which tests are built: parts or tiers (empt
 # Each part belongs to one tier. The presets of the same names build them, and CI runs both.
 set(weir_local_tier runtime log server cluster state operators components streams_cases apps crash scripts released
   readme)
-set(weir_release_tier backend compat simulation integration fuzz bench package)
+set(weir_release_tier backend compat simulation integration reflect fuzz bench package)
 if(NOT WEIR_TEST_PARTS)
   set(WEIR_TEST_PARTS local_tier release_tier)
 endif()
@@ -108,6 +108,7 @@ set_target_properties(weir_weir PROPERTIES EXPORT_NAME weir VERIFY_INTERFACE_HEA
 target_sources(weir_weir INTERFACE FILE_SET HEADERS BASE_DIRS operators/include FILES operators/include/weir/weir.h)
 target_link_libraries(weir_weir INTERFACE weir::log weir::server weir::operators)
 install(TARGETS weir_weir EXPORT weirTargets FILE_SET HEADERS)
+include(components/reflect)
 
 # weir::testing: TopologyTestDriver and, in a library of its own so that tests of the lower layers need
 # no upper one, manual clock, in-memory files and log.

@@ -85,8 +85,7 @@ UMBRELLA = pathlib.Path("operators/include/weir/weir.h")
 OPT_IN = {
     **{pathlib.Path(f"state/include/weir/state/json_{name}.h"): "nlohmann/json.hpp"
        for name in ("serde", "document", "shape")},
-    pathlib.Path("state/include/weir/state/described_json.h"): "boost/describe.hpp",
-    pathlib.Path("state/include/weir/state/schemas/described_avro.h"): "boost/describe.hpp",
+    pathlib.Path("state/include/weir/state/description.h"): "boost/describe.hpp",
     pathlib.Path("operators/include/weir/operators/asio_session.h"): "boost/asio.hpp",
 }
 

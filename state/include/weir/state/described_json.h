@@ -1,12 +1,11 @@
 #pragma once
 
 #include <weir/state/decimal.h>
+#include <weir/state/description.h>
 #include <weir/state/epoch.h>
 #include <weir/state/json_document.h>
 #include <weir/state/json_shape.h>
 #include <weir/state/serde.h>
-
-#include <boost/describe.hpp>
 
 #include <algorithm>
 #include <array>
@@ -14,13 +13,20 @@
 #include <chrono>
 #include <concepts>
 #include <ranges>
+#include <string>
+#include <string_view>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 /// @file
-/// Internal: builds the JSON description of a type from its Boost.Describe declaration.
+/// Internal: builds the JSON description of a type from its Boost.Describe declaration or by
+/// reflection.
+///
+/// The parameter `Reflects` is true for the members of a reflected struct and for their elements.
+/// Only there do plain structs and enums get a description, so that their bytes elsewhere do not
+/// depend on the compiler's options.
 
 NLOHMANN_JSON_NAMESPACE_BEGIN
 namespace detail {
@@ -46,8 +52,16 @@ concept HasOwnFromJson = (FindsJsonDetails<T> && requires(T& value) { from_json(
                          (!FindsJsonDetails<T> &&
                           requires(const JsonProbe& probe, T& value) { from_json(probe, value); });
 
+// Only the primary template converts values of other types.
 template <class T>
-concept DescribedEnum = boost::describe::has_describe_enumerators<T>::value && !HasOwnFromJson<T>;
+concept HasOwnJsonSerializer = !requires(nlohmann::json& document, const std::string& text) {
+  nlohmann::adl_serializer<T>::to_json(document, text);
+};
+
+template <class T, bool Reflects>
+concept DescribedEnum =
+    (DeclaresEnumerators<T> || (Reflects && ReflectedEnum<T> && !HasOwnJsonSerializer<T>)) &&
+    !HasOwnFromJson<T>;
 
 template <class T>
 concept ConvertedFromJson = requires(const nlohmann::json& document, T& value) {
@@ -61,9 +75,13 @@ concept ConvertedToJson = requires(nlohmann::json& document, const T& value) {
 
 // A conversion that the program defines takes precedence. That of WEIR_JSON uses the description.
 template <class T>
-concept DescribedStruct = boost::describe::has_describe_members<T>::value && (requires {
-                            nlohmann::adl_serializer<T>::kUsesDescription;
-                          } || (!ConvertedFromJson<T> && !ConvertedToJson<T>));
+concept UsesJsonDescription = requires { nlohmann::adl_serializer<T>::kUsesDescription; } ||
+                              (!ConvertedFromJson<T> && !ConvertedToJson<T>);
+
+template <class T, bool Reflects = false>
+concept DescribedStruct =
+    (DeclaresMembers<T> || AnnotatedJson<T> || (Reflects && ReflectedStruct<T>)) &&
+    UsesJsonDescription<T>;
 
 template <class T>
 inline constexpr bool kIsDuration = false;
@@ -110,6 +128,52 @@ constexpr bool has_described_struct() {
 }
 
 template <class T>
+concept JsonScalar = std::is_arithmetic_v<T> || std::same_as<T, std::string> || kIsDuration<T> ||
+                     kIsSystemTime<T> || kIsDecimal<T> || kIsEpoch<T>;
+
+template <class T>
+concept ConvertedJson =
+    nlohmann::detail::is_basic_json<T>::value || (ConvertedFromJson<T> && ConvertedToJson<T>);
+
+// Whether a member can have the type T. A struct checks its own members. Depth ends a container
+// that contains itself.
+template <class T, bool Reflects, int Depth = 16>
+constexpr bool is_json_member() {
+  if constexpr (std::is_const_v<T> || std::is_array_v<T>) {
+    return false;
+  } else if constexpr (Depth == 0 || JsonScalar<T> || DescribedEnum<T, Reflects> ||
+                       DescribedStruct<T, Reflects>) {
+    return true;
+  } else if constexpr (kIsOptional<T> || JsonContainer<T> ||
+                       (kIsTupleLike<T> && std::ranges::range<T>)) {
+    return is_json_member<typename T::value_type, Reflects, Depth - 1>();
+  } else if constexpr (kIsTupleLike<T>) {
+    return []<std::size_t... Index>(std::index_sequence<Index...> /*indexes*/) {
+      return (is_json_member<std::remove_const_t<std::tuple_element_t<Index, T>>, Reflects,
+                             Depth - 1>() &&
+              ...);
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+  } else {
+    return ConvertedJson<T>;
+  }
+}
+
+// The compiler's spelling of T. A deduced return type keeps aliases out of g++'s signature.
+template <class T>
+constexpr auto spelled_type() {
+  const std::string_view signature = __PRETTY_FUNCTION__;
+  const std::size_t begin = signature.find("T = ") + 4;
+  return std::string(signature.substr(begin, signature.size() - 1 - begin));
+}
+
+template <class T, class Member>
+constexpr std::string refusal_of_member(std::string_view name) {
+  return spelled_type<T>().append("::").append(name) + " has the type " + spelled_type<Member>() +
+         ", which JSON cannot hold: use a type of docs/reference/serdes.md, declare a struct with "
+         "WEIR_JSON, or define to_json() and from_json()";
+}
+
+template <class T, bool Reflects = false>
 const JsonShape& json_shape_of();
 
 template <class T>
@@ -169,36 +233,54 @@ constexpr JsonShape json_scaled_shape() {
   return shape;
 }
 
+template <class Described>
+constexpr std::string_view json_name_of() {
+  if constexpr (requires { Described::json_name; }) {
+    return Described::json_name;
+  } else {
+    return Described::name;
+  }
+}
+
 template <template <class...> class List, class... Described>
 constexpr auto json_enumerators(List<Described...> /*enumerators*/) {
   return std::array<JsonEnumerator, sizeof...(Described)>{JsonEnumerator{
-      Described::name, static_cast<std::uint64_t>(json_number_of(Described::value))}...};
+      json_name_of<Described>(), static_cast<std::uint64_t>(json_number_of(Described::value))}...};
 }
 
 template <class T>
-inline constexpr auto kJsonEnumerators =
-    json_enumerators(boost::describe::describe_enumerators<T>());
+inline constexpr auto kJsonEnumerators = json_enumerators(description_of<T>());
 
 // Selects the function that WEIR_JSON_NAME declares, which argument-dependent lookup finds.
 template <auto Pointer>
 struct JsonNameOf {};
 
-template <class T, auto Pointer>
-constexpr JsonMember json_member(std::string_view name) {
-  if constexpr (requires(const T* object) { weir_json_name(object, JsonNameOf<Pointer>()); }) {
-    name = weir_json_name(static_cast<const T*>(nullptr), JsonNameOf<Pointer>());
+template <class T, class Described>
+constexpr JsonMember json_member() {
+  std::string_view name = json_name_of<Described>();
+  using NameOf = JsonNameOf<Described::pointer>;
+  if constexpr (requires(const T* object) { weir_json_name(object, NameOf()); }) {
+    name = weir_json_name(static_cast<const T*>(nullptr), NameOf());
   }
-  using Member = std::remove_reference_t<decltype(std::declval<T&>().*Pointer)>;
-  return {name, json_shape_of<Member>,
-          [](void* object) -> void* { return &(static_cast<T*>(object)->*Pointer); },
-          std::is_convertible_v<decltype(Pointer), Member T::*>};
+  using Member = DescribedMember<T, Described>;
+  if constexpr (is_json_member<Member, !DeclaresMembers<T>>()) {
+    return {name, json_shape_of<Member, !DeclaresMembers<T>>,
+            [](void* object) -> void* { return &(static_cast<T*>(object)->*Described::pointer); },
+            std::is_convertible_v<decltype(Described::pointer), Member T::*>};
+  } else {
+    // g++ and clang accept a computed message before C++26.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wc++26-extensions"
+    static_assert(false, refusal_of_member<T, Member>(Described::name));
+#pragma GCC diagnostic pop
+    return {.name = name};
+  }
 }
 
 template <class T, template <class...> class List, class... Described>
 constexpr auto json_members(List<Described...> /*members*/) {
   static_assert(sizeof...(Described) <= kJsonMembersMax, "JsonSerde supports at most 256 members");
-  std::array<JsonMember, sizeof...(Described)> members{
-      json_member<T, Described::pointer>(Described::name)...};
+  std::array<JsonMember, sizeof...(Described)> members{json_member<T, Described>()...};
   std::uint8_t position = 0;
   for (JsonMember& member : members) {
     member.position = position++;
@@ -208,9 +290,7 @@ constexpr auto json_members(List<Described...> /*members*/) {
 }
 
 template <class T>
-inline constexpr auto kJsonMembers =
-    json_members<T>(boost::describe::describe_members<T, boost::describe::mod_any_access |
-                                                             boost::describe::mod_inherited>());
+inline constexpr auto kJsonMembers = json_members<T>(description_of<T>());
 
 template <class T>
 constexpr bool has_unique_json_names() {
@@ -226,11 +306,13 @@ void* locate_tuple_element(void* tuple) {
   return &std::get<Index>(*static_cast<T*>(tuple));
 }
 
-template <class T>
+template <class T, bool Reflects>
 inline constexpr auto kJsonTupleElements =
     []<std::size_t... Index>(std::index_sequence<Index...> /*indexes*/) {
-      return std::array<JsonMember, sizeof...(Index)>{JsonMember{
-          {}, json_shape_of<std::tuple_element_t<Index, T>>, locate_tuple_element<T, Index>}...};
+      return std::array<JsonMember, sizeof...(Index)>{
+          JsonMember{{},
+                     json_shape_of<std::tuple_element_t<Index, T>, Reflects>,
+                     locate_tuple_element<T, Index>}...};
     }(std::make_index_sequence<std::tuple_size_v<T>>());
 
 template <class T>
@@ -238,10 +320,10 @@ void* without_const(const T& value) {
   return const_cast<T*>(&value);
 }
 
-template <class T>
+template <class T, bool Reflects>
 constexpr JsonShape json_optional_shape() {
   JsonShape shape{.kind = JsonShape::Kind::kOptional,
-                  .element = json_shape_of<typename T::value_type>};
+                  .element = json_shape_of<typename T::value_type, Reflects>};
   shape.clear = [](void* optional) { static_cast<T*>(optional)->reset(); };
   shape.engage = [](void* optional) -> void* {
     T& value = *static_cast<T*>(optional);
@@ -271,10 +353,10 @@ template <class Element>
 inline constexpr bool kIsPlainVector<std::vector<Element>> =
     std::is_default_constructible_v<Element> && !std::is_same_v<Element, bool>;
 
-template <class T>
+template <class T, bool Reflects>
 constexpr JsonShape json_sequence_shape() {
   using Element = typename T::value_type;
-  JsonShape shape{.kind = JsonShape::Kind::kSequence, .element = json_shape_of<Element>};
+  JsonShape shape{.kind = JsonShape::Kind::kSequence, .element = json_shape_of<Element, Reflects>};
   shape.clear = [](void* container) { static_cast<T*>(container)->clear(); };
   shape.add = [](void* container, JsonElementVisitor& visitor) {
     T& elements = *static_cast<T*>(container);
@@ -307,12 +389,13 @@ constexpr JsonShape json_sequence_shape() {
   return shape;
 }
 
-template <class T>
+template <class T, bool Reflects>
 constexpr JsonShape json_map_shape() {
   using Key = typename T::key_type;
   using Value = typename T::mapped_type;
-  JsonShape shape{
-      .kind = JsonShape::Kind::kMap, .key = json_shape_of<Key>, .element = json_shape_of<Value>};
+  JsonShape shape{.kind = JsonShape::Kind::kMap,
+                  .key = json_shape_of<Key, Reflects>,
+                  .element = json_shape_of<Value, Reflects>};
   shape.is_hashed = kIsHashed<T>;
   shape.clear = [](void* map) { static_cast<T*>(map)->clear(); };
   shape.add = [](void* map, JsonElementVisitor& visitor) {
@@ -335,12 +418,10 @@ constexpr JsonShape json_map_shape() {
 template <class T>
 constexpr JsonShape json_converted_shape() {
   JsonShape shape{.kind = JsonShape::Kind::kConverted};
-  constexpr bool kIsConvertible = ConvertedFromJson<T> && ConvertedToJson<T>;
-  constexpr bool kIsSupported = nlohmann::detail::is_basic_json<T>::value || kIsConvertible;
-  static_assert(kIsSupported,
-                "JsonSerde cannot read and write this member type: declare it with "
+  static_assert(ConvertedJson<T>,
+                "JsonSerde cannot read and write this element type: declare it with "
                 "BOOST_DESCRIBE_STRUCT, or define to_json() and from_json() for it");
-  if constexpr (kIsSupported) {
+  if constexpr (ConvertedJson<T>) {
     shape.from_document = [](const nlohmann::json& document, void* value) -> Status {
       WEIR_TRY_ASSIGN(*static_cast<T*>(value), convert_json_document<T>(document));
       return {};
@@ -352,7 +433,7 @@ constexpr JsonShape json_converted_shape() {
   return shape;
 }
 
-template <class T>
+template <class T, bool Reflects>
 constexpr JsonShape make_json_shape() {
   using Kind = JsonShape::Kind;
   if constexpr (std::same_as<T, bool>) {
@@ -367,34 +448,38 @@ constexpr JsonShape make_json_shape() {
     return json_number_shape<T>(Kind::kFloat);
   } else if constexpr (kIsDecimal<T> || kIsEpoch<T>) {
     return json_scaled_shape<T>();
-  } else if constexpr (DescribedEnum<T>) {
+  } else if constexpr (DescribedEnum<T, Reflects>) {
     JsonShape shape = json_number_shape<T>(Kind::kEnum);
     shape.enumerators = kJsonEnumerators<T>;
     return shape;
   } else if constexpr (kIsOptional<T>) {
-    return json_optional_shape<T>();
+    return json_optional_shape<T, Reflects>();
   } else if constexpr (kIsTupleLike<T>) {
-    return {.kind = Kind::kTuple, .members = kJsonTupleElements<T>};
-  } else if constexpr (DescribedStruct<T>) {
-    static_assert(has_unique_json_names<T>(), "WEIR_JSON_NAME gives two members the same name");
+    return {.kind = Kind::kTuple, .members = kJsonTupleElements<T, Reflects>};
+  } else if constexpr (DescribedStruct<T, Reflects>) {
+    static_assert(has_unique_json_names<T>(), "two members have the same name in JSON: rename one");
     return {.kind = Kind::kObject, .members = kJsonMembers<T>, .labels = &json_labels<T>};
   } else if constexpr (!JsonContainer<T>) {
     return json_converted_shape<T>();
   } else if constexpr (requires { typename T::mapped_type; }) {
-    return json_map_shape<T>();
+    return json_map_shape<T, Reflects>();
   } else {
-    return json_sequence_shape<T>();
+    return json_sequence_shape<T, Reflects>();
   }
 }
 
-template <class T>
+template <class T, bool Reflects>
 const JsonShape& json_shape_of() {
-  static constexpr JsonShape kShape = [] {
-    JsonShape shape = make_json_shape<T>();
-    shape.footprint = sizeof(T);
-    return shape;
-  }();
-  return kShape;
+  if constexpr (Reflects && DescribedStruct<T>) {
+    return json_shape_of<T>();  // a recursive type is recognized by the address of its shape
+  } else {
+    static constexpr JsonShape kShape = [] {
+      JsonShape shape = make_json_shape<T, Reflects>();
+      shape.footprint = sizeof(T);
+      return shape;
+    }();
+    return kShape;
+  }
 }
 
 }  // namespace weir::internal

@@ -22,45 +22,69 @@ namespace weir {
 /// @cond INTERNAL
 namespace internal {
 
-// False if an aggregate has more members than its description.
+// False if an aggregate has more members than its declaration lists. The elements of an array would
+// count as members, and the array gets an error of its own.
 template <class T>
 constexpr bool describes_all_members() {
-  constexpr auto kCount = []<template <class...> class List, class... Members>(List<Members...>) {
-    return sizeof...(Members);
-  }(boost::describe::describe_members<T, boost::describe::mod_any_access>());
-  return !takes_members<T>(std::make_index_sequence<kCount + 1>());
+  if constexpr (DeclaresMembers<T>) {
+    return []<template <class...> class List, class... Members>(List<Members...>) {
+      return (std::is_array_v<DescribedMember<T, Members>> || ...) ||
+             !takes_members<T>(std::make_index_sequence<sizeof...(Members) + 1>());
+    }(boost::describe::describe_members<T, boost::describe::mod_any_access>());
+  } else {
+    return true;
+  }
 }
 
 // Whether reading the JSON of a value is known to give the same value. Depth ends a recursive type.
-template <class T, int Depth = 6>
+template <class T, bool Reflects = false, int Depth = 6>
 constexpr bool is_lossless_json() {
   if constexpr (Depth == 0 || requires { typename T::hasher; }) {  // its order would change
     return false;
   } else if constexpr (kIsOptional<T> || JsonContainer<T> ||
                        (kIsTupleLike<T> && std::ranges::range<T>)) {
     using Element = typename T::value_type;
-    return !(kIsOptional<T> && kIsOptional<Element>) && is_lossless_json<Element, Depth - 1>();
+    return !(kIsOptional<T> && kIsOptional<Element>) &&
+           is_lossless_json<Element, Reflects, Depth - 1>();
   } else if constexpr (kIsTupleLike<T>) {
     return []<std::size_t... Index>(std::index_sequence<Index...> /*indexes*/) {
-      return (is_lossless_json<std::remove_const_t<std::tuple_element_t<Index, T>>, Depth - 1>() &&
-              ...);
-    }(std::make_index_sequence<std::tuple_size_v<T>>());
-  } else if constexpr (DescribedStruct<T> && std::is_aggregate_v<T>) {
-    return describes_all_members<T>() && []<template <class...> class List, class... Members>(
-                                             List<Members...>) {
-      return (is_lossless_json<std::remove_cvref_t<decltype(std::declval<T&>().*Members::pointer)>,
+      return (is_lossless_json<std::remove_const_t<std::tuple_element_t<Index, T>>, Reflects,
                                Depth - 1>() &&
               ...);
-    }(boost::describe::describe_members<T, boost::describe::mod_any_access>());
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+  } else if constexpr (DescribedStruct<T, Reflects> && std::is_aggregate_v<T>) {
+    return describes_all_members<T>() &&
+           []<template <class...> class List, class... Members>(List<Members...>) {
+             return (is_lossless_json<std::remove_cv_t<DescribedMember<T, Members>>,
+                                      !DeclaresMembers<T>, Depth - 1>() &&
+                     ...);
+           }(description_of<T>());
   } else {
-    return (std::is_arithmetic_v<T> && sizeof(T) <= sizeof(double)) ||
-           std::same_as<T, std::string> || kIsDuration<T> || kIsSystemTime<T> || kIsDecimal<T> ||
-           kIsEpoch<T> || DescribedEnum<T>;
+    return (JsonScalar<T> && (!std::is_arithmetic_v<T> || sizeof(T) <= sizeof(double))) ||
+           DescribedEnum<T, Reflects>;
   }
 }
 
 }  // namespace internal
 /// @endcond
+
+#ifdef __cpp_impl_reflection
+/// Makes a struct JSON, like `WEIR_JSON`. The structs and enums in it need no declaration.
+///
+/// @code
+/// struct [[=weir::json]] Order { std::string item; std::int64_t cents; };
+/// @endcode
+inline constexpr internal::JsonAnnotation json;
+
+/// Gives a member or an enumerator another name in JSON and CSV, like `WEIR_JSON_NAME`.
+///
+/// @code
+/// struct [[=weir::json]] Air { [[=weir::json_name("CO(GT)")]] double co; };
+/// @endcode
+consteval internal::JsonNameAnnotation json_name(std::string_view name) {
+  return {std::define_static_string(name)};
+}
+#endif
 
 /// Serializes a struct that is declared with Boost.Describe as compact UTF-8 JSON with sorted
 /// object keys.
@@ -203,6 +227,8 @@ struct nlohmann::adl_serializer<T, Enabled> {
 /// struct Order { std::string item; std::int64_t cents; };
 /// WEIR_JSON(Order, item, cents)
 /// @endcode
+///
+/// A program that links `weir::reflect` can write `struct [[=weir::json]] Order` instead.
 #define WEIR_JSON(Type, ...)                                                                \
   BOOST_DESCRIBE_STRUCT(Type, (), (__VA_ARGS__))                                            \
   static_assert(::weir::internal::describes_all_members<Type>(),                            \

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/state/reflection.h>
+
 #include <cstddef>
 #include <string_view>
 #include <type_traits>
@@ -24,7 +26,8 @@ constexpr bool takes_members(std::index_sequence<Index...> /*count*/) {
 // WEIR_JSON declares the function, and argument-dependent lookup finds it. The parameter's exact
 // type excludes derived classes.
 template <class T>
-concept MarkedJson = requires(std::type_identity<T> type) { weir_json_marker(type); };
+concept MarkedJson =
+    AnnotatedJson<T> || requires(std::type_identity<T> type) { weir_json_marker(type); };
 
 // The name of the member at `address`, by the JSON or Avro shape of `object`; empty if it has none.
 template <class Shape>

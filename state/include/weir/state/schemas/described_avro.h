@@ -1,10 +1,9 @@
 #pragma once
 
+#include <weir/state/description.h>
 #include <weir/state/schemas/avro_shape.h>
 #include <weir/state/serde.h>
 #include <weir/state/struct_traits.h>
-
-#include <boost/describe.hpp>
 
 #include <array>
 #include <chrono>
@@ -17,7 +16,7 @@
 #include <variant>
 
 /// @file
-/// The Avro schema and codec of a type that is declared with Boost.Describe
+/// The Avro schema and codec of a type that is declared with Boost.Describe or found by reflection
 /// (`docs/reference/avro.md`).
 
 namespace weir::avro {
@@ -123,7 +122,7 @@ constexpr auto shape_symbols(List<Described...> /*enumerators*/) {
 }
 
 template <class T>
-inline constexpr auto kShapeSymbols = shape_symbols(boost::describe::describe_enumerators<T>());
+inline constexpr auto kShapeSymbols = shape_symbols(weir::internal::description_of<T>());
 
 template <class T>
 constexpr Shape enum_shape() {
@@ -154,9 +153,7 @@ constexpr auto shape_members(List<Described...> /*members*/) {
 }
 
 template <class T>
-inline constexpr auto kShapeMembers =
-    shape_members<T>(boost::describe::describe_members<T, boost::describe::mod_any_access |
-                                                              boost::describe::mod_inherited>());
+inline constexpr auto kShapeMembers = shape_members<T>(weir::internal::description_of<T>());
 
 template <class T>
 inline constexpr std::array<ShapeMember, 2> kOptionalBranches{
@@ -309,11 +306,11 @@ constexpr Shape make_shape(std::type_identity<T> /*type*/) {
   } else if constexpr (std::integral<T>) {
     return integer_shape<T, T>(
         {.type = std::numeric_limits<T>::digits < 32 ? Type::kInt : Type::kLong});
-  } else if constexpr (boost::describe::has_describe_enumerators<T>::value) {
+  } else if constexpr (weir::internal::DeclaresEnumerators<T> || weir::internal::ReflectedEnum<T>) {
     return enum_shape<T>();
   } else if constexpr (weir::internal::kIsOptional<T> || VariantType<T>) {
     return union_shape<T>();
-  } else if constexpr (boost::describe::has_describe_members<T>::value) {
+  } else if constexpr (weir::internal::DeclaresMembers<T> || weir::internal::ReflectedStruct<T>) {
     Shape shape = named_shape<T>(Type::kRecord);
     shape.members = kShapeMembers<T>;
     return shape;

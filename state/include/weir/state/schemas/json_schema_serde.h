@@ -68,15 +68,15 @@ struct JsonSchemaSerde {
 
   /// Deserializes a value that was read from the topic of `context`.
   static Result<T> read(ByteView bytes, SerdeContext& context) {
-    WEIR_TRY_ASSIGN(const ByteView json, internal::read_registry_json(bytes, context, type()));
-    return JsonSerde<T>::read(json);
+    WEIR_TRY_ASSIGN(const ByteView text, internal::read_registry_json(bytes, context, type()));
+    return JsonSerde<T>::read(text);
   }
   /// Like `read()`, but overwrites an existing value and reuses its memory.
   static Status read_into(ByteView bytes, T& value, SerdeContext& context)
     requires(internal::has_described_struct<T>())
   {
-    WEIR_TRY_ASSIGN(const ByteView json, internal::read_registry_json(bytes, context, type()));
-    return JsonSerde<T>::read_into(json, value);
+    WEIR_TRY_ASSIGN(const ByteView text, internal::read_registry_json(bytes, context, type()));
+    return JsonSerde<T>::read_into(text, value);
   }
   /// Appends the value to `out` in its format for the topic of `context`.
   static Status write(const T& value, std::string& out, SerdeContext& context) {
