@@ -56,7 +56,7 @@ class SameBytes(Case):
         for program in (MACRO, REFLECTION, MACRO):
             self.run_program("weir", "produce", "trades", stdin=TRADES.encode())
             self.run_program(program, "--until-end")
-        self.assertEqual(self.run_program("weir", "state", "get", "trades", "totals", "ACME"), total(b"10.50") + b"\n")
+        self.assertEqual(self.run_program("weir", "state", "get", "shop", "sums", "ACME"), total(b"10.50") + b"\n")
         totals = self.run_program("weir", "consume", "totals", "--from-beginning").splitlines()
         for price in (b"3.50", b"7.00", b"10.50"):
             self.assertIn(total(price), totals)

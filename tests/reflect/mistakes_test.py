@@ -62,6 +62,7 @@ class Mistakes(unittest.TestCase):
         self.check(["g++", "-std=c++26", "-freflection"], annotated,
                    ("std::vector<Nested> note", "Nested::cursor has the type int*"),
                    ("int note : 3", "::note is a reference or a bit-field"),
+                   ('[[=weir::json_name("")]] int note', "json_name needs a name"),
                    ('[[=weir::json_name("id")]] int note', "two members have the same name"))
 
     def test_a_compiler_without_reflection(self):

@@ -133,11 +133,11 @@ int main(int argc, char** argv) {
   weir::StreamBuilder builder;
   builder.from(weir::Topic<std::string, shop::Trade>{"trades"})
       .group_by(&shop::Trade::symbol)
-      .reduce("totals",
+      .reduce("sums",
               [](const shop::Trade& total, const shop::Trade& trade) {
                 return shop::Trade{trade.symbol, trade.side, trade.venue,
                                    total.price + trade.price};
               })
       .to("totals");
-  return weir::run_main(argc, argv, std::move(builder).build(), {.application_id = "trades"});
+  return weir::run_main(argc, argv, std::move(builder).build(), {.application_id = "shop"});
 }

@@ -82,9 +82,6 @@ inline constexpr internal::JsonAnnotation json;
 /// struct [[=weir::json]] Air { [[=weir::json_name("CO(GT)")]] double co; };
 /// @endcode
 consteval internal::JsonNameAnnotation json_name(std::string_view name) {
-  if (name.empty()) {
-    throw std::meta::exception("weir::json_name needs a name", ^^internal::JsonNameAnnotation);
-  }
   return {std::define_static_string(name)};
 }
 #endif

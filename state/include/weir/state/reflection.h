@@ -46,6 +46,7 @@ struct ReflectedName {
     const auto names = annotations_of_with_type(Entity, ^^JsonNameAnnotation);
     return names.empty() ? name : extract<JsonNameAnnotation>(names.front()).name;
   }();
+  static_assert(*json_name != '\0', "weir::json_name needs a name");
 };
 
 template <std::meta::info Member>
