@@ -160,7 +160,7 @@ class Users(ConsoleCase):
 
     def allow(self, console, *rules):
         """Each rule is (user, operation, resource type, name)."""
-        admin = KafkaAdminClient(bootstrap_servers=console.find(r"listening on (\S+)\n"), api_version=(2, 4, 0),
+        admin = KafkaAdminClient(bootstrap_servers=console.find(r"listening on (\S+)\n"),
                                  security_protocol="SASL_PLAINTEXT", sasl_mechanism="PLAIN",
                                  sasl_plain_username="admin", sasl_plain_password="password")
         self.addCleanup(admin.close)
