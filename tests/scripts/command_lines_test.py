@@ -166,7 +166,7 @@ class Packages(Machine):
                         "libprotobuf-dev", "protobuf-compiler", "libfmt-dev", "libgtest-dev", "clang-tidy-22",
                         "clang-format-22", "libclang-rt-22-dev", "llvm-22", "valgrind"]:
             self.assertIn(package, packages)
-        self.assertEqual([name for name in packages if re.search(r"^libboost-dev|g\+\+|cmake|python|jdk|maven", name)], [])
+        self.assertNotRegex(" ".join(packages), r"libboost-dev|g\+\+|cmake|python|jdk|maven")
 
     def test_the_demo_gets_neither_the_components_libraries_nor_those_of_the_tests(self):
         self.have([])
