@@ -4,7 +4,7 @@ set(weir_cache "$ENV{XDG_CACHE_HOME}")
 if(NOT weir_cache)
   set(weir_cache "$ENV{HOME}/.cache")
 endif()
-# scripts/setup installs the tests' packages into this environment. A conda environment has them itself.
+# scripts/setup installs the tests' packages into this environment.
 set(Python3_FIND_STRATEGY LOCATION)
 set(Python3_FIND_UNVERSIONED_NAMES FIRST)
 block(PROPAGATE WEIR_PYTHON)
