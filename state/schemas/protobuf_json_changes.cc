@@ -45,7 +45,8 @@ bool has_protobuf_json_changed(const WriterSchema& schema, RecordPart part) {
       return true;
     }
     for (const google::protobuf::FieldDescriptor* field : state::protobuf_fields_of(*type)) {
-      if (has_changed_in_proto2(*field) && is_in_proto2_file(*type)) {
+      if ((has_changed_in_proto2(*field) && is_in_proto2_file(*type)) ||
+          (part == RecordPart::kKey && state::is_protobuf_null(*field))) {
         return true;
       }
       pending.push_back(field->message_type());

@@ -53,7 +53,8 @@ TEST(EarlierInstances, OfRelease6DoNotRecordWhenAWindowEmits) {
 TEST(EarlierInstances, MustBeRuledOutBeforeOriginsBegin) {
   const OrderPlan order = order_with_origins();
   EXPECT_TRUE(may_be_of_earlier_release(in_earlier_format(table_plan()), table_plan(), order));
-  EXPECT_FALSE(may_be_of_earlier_release(in_earlier_format(window_plan()), window_plan(), order));
+  EXPECT_TRUE(may_be_of_earlier_release(in_earlier_format(window_plan()), window_plan(), order));
+  EXPECT_FALSE(may_be_of_earlier_release(in_earlier_format(window_plan()), window_plan(), {}));
 }
 
 }  // namespace
