@@ -151,7 +151,8 @@ Result<bool> SessionTypes::admit(const Use& use, std::span<const Use> before,
 
 Status SessionTypes::use(ByteView name, LayoutFunction layout) {
   const auto is_same = [&](const Use& one) { return one.layout == layout && one.name == name; };
-  if (layout == &layout_of<Bytes> || std::ranges::any_of(uses(), is_same)) {
+  // The program's copy of layout_of<Bytes> has another address than the library's.
+  if (std::ranges::any_of(uses(), is_same) || layout() == layout_of<Bytes>()) {
     return {};
   }
   const MutexLock lock(mutex_);

@@ -97,6 +97,7 @@ class FindPackage(Project):
 
     def test_each_component_is_found_alone_and_in_a_subdirectory(self):
         (self.folder / "empty.cc").write_text("int main() {}\n")
+        self.environment["LDFLAGS"] = "-Wl,--as-needed"  # as Debian's and conda's compilers do
         components = COMPONENTS + OPTIONAL_COMPONENTS
         # The console shares most dependencies with the others, and the runtime has the fewest.
         alone = [self.user_of(name, name, self.user_of(f"{name}/then", "console")) for name in components]
@@ -365,7 +366,7 @@ class PkgConfig(Project):
     def test_a_module_activates_its_component(self):
         self.assertIn("-DWEIR_WITH_REGISTRY_CLIENT", self.call("pkg-config", "--cflags", "weir-registry_client"))
         (self.folder / "main.cc").write_text("int main() {}\n")
-        self.shell(recipe("pkg-config", "sh").replace("weir-main", "weir-s3"))
+        self.shell(recipe("pkg-config", "sh").replace("weir-main", "weir-s3").replace("g++", "g++ -Wl,--as-needed"))
         self.assertIn("libweir_s3", self.call("readelf", "--dynamic", "my_app"))
 
 
