@@ -12,7 +12,19 @@ from pathlib import Path
 
 from lint_cpp import CppLinter
 from lint_js import lint_javascript
-from lint_scope import CPP, JAVASCRIPT, Finding, Scope, base_commit, changed_files, git, is_lintable, scope_of
+from lint_scope import (
+    CPP,
+    JAVASCRIPT,
+    Finding,
+    Scope,
+    base_commit,
+    changed_files,
+    git,
+    is_lintable,
+    is_test_code,
+    original,
+    scope_of,
+)
 from python_tools import CACHE, install_tools, run_quietly
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -37,13 +49,25 @@ def lint_python(scopes: list[Scope]) -> Iterator[Finding]:
     yield from run_python_tool("mypy", mypy, [scope for scope in scopes if not scope.path.startswith("tests/")])
 
 
-def lint_cpp(scopes: list[Scope], jobs: int, deep: bool) -> Iterator[Finding]:
+def standalone_objects(scopes: list[Scope], base: str) -> list[str]:
+    """Ninja's targets that compile the changed public headers and the new source files alone.
+
+    Groups hide missing includes. `scripts/test --full alone` compiles all other files.
+    """
+    headers = [f"/{scope.path.rpartition('/include/')[2]}.cxx.o" for scope in scopes if "/include/weir/" in scope.path]
+    listed = subprocess.check_output(["ninja", "-C", "build-clang", "-t", "targets", "all"], text=True)
+    targets = [line.partition(":")[0] for line in listed.splitlines()]
+    sources = [scope.path for scope in scopes if scope.path.endswith(".cc") and not is_test_code(scope.path)]
+    # "FILE^" is Ninja's syntax for the object file of a source.
+    return [*(target for target in targets if target.endswith(tuple(headers))),
+            *(f"{ROOT / path}^" for path in sources if original(path, base) is None)]
+
+
+def lint_cpp(scopes: list[Scope], base: str, jobs: int, deep: bool) -> Iterator[Finding]:
     if scopes:
         run_quietly("cmake", "--preset", "clang")
-        # Groups hide missing includes, so each product file is also compiled alone. "FILE^" is Ninja's syntax for that.
-        objects = [f"{ROOT / scope.path}^" for scope in scopes
-                   if scope.path.endswith(".cc") and not scope.path.startswith(("tests/", "bench/"))]
-        run_quietly("cmake", "--build", "--preset", "clang", "--target", "weir_protos", *objects)
+        run_quietly("cmake", "--build", "--preset", "clang", "--target", "weir_protos",
+                    *standalone_objects(scopes, base))
         yield from CppLinter(Path("build-clang"), CACHE / "clang-tidy", deep).lint(scopes, jobs)
 
 
@@ -68,7 +92,7 @@ def main() -> int:
     cpp = [scope for scope in scopes if scope.path.endswith(CPP)]
     findings = set()
     for finding in itertools.chain(lint_python(python), lint_javascript(javascript, CACHE / "lint-node"),
-                                   lint_cpp(cpp, max(1, options.jobs), options.deep)):
+                                   lint_cpp(cpp, base, max(1, options.jobs), options.deep)):
         if finding not in findings:
             print(finding, flush=True)
             findings.add(finding)

@@ -1,7 +1,6 @@
 """The presets of scripts/demo and scripts/test. The latter must find all that the former has compiled in ccache."""
 
 import json
-import os
 import shutil
 import subprocess
 import tempfile
