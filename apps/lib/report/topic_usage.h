@@ -16,7 +16,7 @@ using TopicPartitions = std::span<const log::PartitionState>;
 // Requires: `states` is sorted.
 std::vector<TopicPartitions> split_by_topic(std::span<const log::PartitionState> states);
 inline const std::string& topic_name(TopicPartitions topic) {
-  return topic.front().name.topic;
+  return topic[0].name.topic;  // clang 22 takes front() for a reference into the span itself
 }
 // The pointers that LogSurvey takes.
 std::vector<const log::PartitionState*> partition_pointers(std::span<const TopicPartitions> topics);
