@@ -23,7 +23,9 @@ add_executable(weir-parquet ${sources})
 weir_compile_fast(weir-parquet)
 target_include_directories(weir-parquet PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir-parquet PRIVATE weir::input_json ${arrow} weir_warnings)
-target_compile_options(weir-parquet PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)  # Arrow uses __COUNTER__
+# Arrow's macros use __COUNTER__. Unlike those of a target, a source's options follow -Wpedantic.
+get_target_property(sources weir-parquet SOURCES)
+set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)
 if(arrow STREQUAL weir_arrow_wheel)  # its libraries are installed
   set_target_properties(weir-parquet PROPERTIES INSTALL_RPATH_USE_LINK_PATH OFF)
 endif()
