@@ -113,12 +113,6 @@ class SessionCoroutine {
 ///
 /// The handler's exceptions are passed to `SessionProcessorOptions::classify`, and its parameters
 /// are valid until it has ended.
-class SessionTask : public SessionCoroutine<Outcome> {
- public:
-  /// Converts the coroutine's return object.
-  // NOLINTNEXTLINE(google-explicit-constructor): converts the coroutine's return object
-  SessionTask(SessionCoroutine<Outcome>&& coroutine) noexcept
-      : SessionCoroutine(std::move(coroutine)) {}
-};
+using SessionTask = SessionCoroutine<Outcome>;
 
 }  // namespace weir
