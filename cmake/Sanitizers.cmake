@@ -1,7 +1,7 @@
-# AddressSanitizer and UBSan for the preset asan (docs/adr/0008). The libraries and the tests of the DSL are
-# instrumented. Most other tests have the compiler arguments of the preset local, so ccache already has them.
+# AddressSanitizer and UBSan for the preset asan (docs/adr/0008). The libraries are instrumented. Most tests have the
+# compiler arguments of the preset local, so ccache already has them. scripts/test --full instruments all tests.
 
-# These also are, because they test templates or use the macros of tests/support/sanitizer.h.
+# These always are, because they mostly test templates or use the macros of tests/support/sanitizer.h.
 set(weir_instrumented_tests runtime_tests state_tests server_tests backend_tests)
 
 set(weir_sanitizer_options "")

@@ -18,7 +18,6 @@ target_compile_definitions(weir_test_options INTERFACE WEIR_TEST_DATA="tests/dat
 if(WEIR_PRECOMPILE)
   weir_test_header(weir_test_header <tests/support/precompiled.h> weir::runtime_testing)
   weir_test_header(weir_pipeline_test_header <tests/operators/support/precompiled.h> weir::testing)
-  target_compile_options(weir_pipeline_test_header PRIVATE ${weir_sanitizer_options})
 endif()
 
 # main() of every test program.
