@@ -34,7 +34,7 @@ class Script(Case):
         root = pathlib.Path(self.folder)
         cmake = f'[ "$1" != --build ] || {{ echo "$*" >built; echo "[1/2] Building a.o"; exit {build_exit_code}; }}'
         (root / "scripts").mkdir()
-        for name, text in {"setup": "", "cmake": cmake}.items():
+        for name, text in {"setup": "", "environment.sh": "", "cmake": cmake}.items():
             (root / "scripts" / name).write_text(f"#!/bin/sh\n{text}\n")
             (root / "scripts" / name).chmod(0o755)
         (root / "build-demo").mkdir()
