@@ -177,7 +177,7 @@ def frame_types(connection):
 
 def node_ping_and_silence_timeout(rig):
     hello = struct.pack(">hh", HELLO, 0) + string("test") + struct.pack(">i", 2) + b"\1" * 32
-    hello += string(rig.nodes.node_address(2)) + struct.pack(">i?", 1, False)
+    hello += string(rig.nodes.node_address(2)) + struct.pack(">i?h", 1, False, 2)  # weir.version 2
 
     def is_pinged_and_closed():  # a starved node can close the connection before its first ping
         with contextlib.suppress(ConnectionRefusedError), connect(rig.nodes.node_address(1)) as connection:
