@@ -83,7 +83,7 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   void begin_commit(std::span<const std::uint32_t> only);
   // The same without the flush.
   void snapshot_commit(std::span<const std::uint32_t> only);
-  // Writes the offsets once the writer has flushed. Errors: those that no other commit mends.
+  // Writes the offsets once the writer has flushed. Errors: those that no later commit repairs.
   Status continue_commit();
   struct WrittenCommit {
     Status status;

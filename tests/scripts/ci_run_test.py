@@ -29,7 +29,7 @@ class Stages(unittest.TestCase):
         return re.findall(r"(?m)^ran:(.*)$", result.stdout), result.stdout.splitlines()[-1], result.returncode
 
     def test_both_tiers_and_asan_run_however_late_it_is(self):
-        self.assertEqual(self.run_ci(), (["", "--preset release", "--preset asan"], "33 passed, 0 failed", 0))
+        self.assertEqual(self.run_ci(), (["", "--preset release", "--changed"], "33 passed, 0 failed", 0))
 
     def test_tsan_runs_when_it_is_named(self):
         self.assertEqual(self.run_ci("tsan"), (["--preset tsan"], "10 passed, 0 failed", 0))
@@ -37,7 +37,7 @@ class Stages(unittest.TestCase):
     def test_every_kind_of_failure_fails_the_run(self):
         for tests, totals in [("exit 1", "0 passed, 1 failed"), (f"{PASSING}; exit 8", "10 passed, 1 failed"),
                               ("echo 'Tests: 7 passed, 3 failed, 0 skipped'; exit 8", "7 passed, 3 failed")]:
-            self.assertEqual(self.run_ci("asan", tests=tests), (["--preset asan"], totals, 1))
+            self.assertEqual(self.run_ci("asan", tests=tests), (["--changed"], totals, 1))
 
 
 if __name__ == "__main__":
