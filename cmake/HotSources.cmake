@@ -27,14 +27,14 @@ set(weir_hot_sources
   "^apps/weir/(line_parser|named_fields|produce_command)"
   "^apps/samples/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/"
-  "/(host_owned|system_clock|rocksdb_store|topic_serde|partitioned_rows|read_only_store|store_reader|result_view)\\."
-  "^runtime/testing/memory_" "^tests/crash/support/.*ledger")
+  "/(host_owned|system_clock|rocksdb_store|topic_serde|partitioned_rows|read_only_store|store_reader|result_view)\\.")
 
 set(weir_cold_exceptions
   "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
   "^bench/(main|report|runner)")
 
 if(weir_is_local)
+  list(APPEND weir_hot_sources "^runtime/testing/memory_" "^tests/crash/support/.*ledger")
   list(APPEND weir_cold_exceptions "^apps/(samples/)?[a-z_]+/(local/)?main\\.cc$")
 else()
   # The rest of what runs for each record, batch or commit of some program.
