@@ -1,6 +1,8 @@
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/result.h>
 
+#include <fmt/core.h>
+
 #include <array>
 #include <cstdio>
 #include <cstdlib>
@@ -54,7 +56,7 @@ std::string plain_error_text(std::string_view text) {
 }
 
 void assertion_failed(const char* condition, const char* file, int line) noexcept {
-  std::fprintf(stderr, "assertion failed: %s at %s:%d\n", condition, file, line);
+  fmt::print(stderr, "assertion failed: {} at {}:{}\n", condition, file, line);
   std::fflush(stderr);
   std::fputs(std::to_string(std::stacktrace::current(1)).c_str(), stderr);
   std::abort();
@@ -76,8 +78,7 @@ void delete_error(Error* error) noexcept {
 #endif
 
 void value_missing(const Error& error) noexcept {
-  std::fprintf(stderr, "value() of a Result that is an error: %s\n",
-               plain_error_text(error).c_str());
+  fmt::print(stderr, "value() of a Result that is an error: {}\n", plain_error_text(error));
   std::fflush(stderr);
   std::abort();
 }

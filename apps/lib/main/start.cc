@@ -333,16 +333,18 @@ Result<std::uint64_t> EmbeddedApp::Impl::drain_for_close(Duration timeout) {
   const MonotonicTime deadline = deadline_after(timeout);
   std::uint64_t drained = accepted_;
   WEIR_TRY(drain(timeout));
-  if (log_.is_in_memory()) {
-    is_closing_ = true;
-    WEIR_TRY(await(deadline, "its input", [&]() -> Result<bool> {
-      if (const std::uint64_t accepted = accepted_; accepted != drained) {
-        drained = accepted;
-        WEIR_TRY(drain(deadline - system_clock().monotonic()));
-      }
-      return submitting_ == 0 && accepted_ == drained;
-    }));
+  if (!log_.is_in_memory()) {
+    return drained;
   }
+  is_closing_ = true;
+  const auto drain_new_records = [&]() -> Result<bool> {
+    if (const std::uint64_t accepted = accepted_; accepted != drained) {
+      drained = accepted;
+      WEIR_TRY(drain(deadline - system_clock().monotonic()));
+    }
+    return submitting_ == 0 && accepted_ == drained;
+  };
+  WEIR_TRY(await(deadline, "its input", drain_new_records));
   return drained;
 }
 

@@ -437,21 +437,25 @@ RecordMetadata EmbeddedProducer::metadata_of(const Sealed& batch, const Awaited&
   return metadata;
 }
 
+void EmbeddedProducer::call_back(const Sealed& batch, const Status& status) const {
+  for (const Awaited& record : batch.awaited) {
+    // A user's exception stops here, so that the later records have their callbacks, too.
+    try {
+      record.done(status.ok() ? Result<RecordMetadata>(metadata_of(batch, record))
+                              : Result<RecordMetadata>(status.error()));
+    } catch (const std::exception& thrown) {
+      WEIR_ERROR("a producer's callback threw partition={} error=\"{}\"", batch.name.to_string(),
+                 thrown.what());
+    } catch (...) {
+      WEIR_ERROR("a producer's callback threw partition={} error=\"not a std::exception\"",
+                 batch.name.to_string());
+    }
+  }
+}
+
 void EmbeddedProducer::finish(const Finished& finished) {
   for (const auto& [batch, status] : finished) {
-    for (const Awaited& record : batch.awaited) {
-      // A user's exception stops here: the records behind it have their callbacks, too.
-      try {
-        record.done(status.ok() ? Result<RecordMetadata>(metadata_of(batch, record))
-                                : Result<RecordMetadata>(status.error()));
-      } catch (const std::exception& thrown) {
-        WEIR_ERROR("a producer's callback threw partition={} error=\"{}\"", batch.name.to_string(),
-                   thrown.what());
-      } catch (...) {
-        WEIR_ERROR("a producer's callback threw partition={} error=\"not a std::exception\"",
-                   batch.name.to_string());
-      }
-    }
+    call_back(batch, status);
   }
   const MutexLock lock(mutex_);
   for (const auto& [batch, status] : finished) {

@@ -176,6 +176,7 @@ class EmbeddedProducer final : public ProducerCore {
   Result<BatchBuilder::Producer> stamp(Open& open) WEIR_REQUIRES(mutex_);
   void wait_for_answers(std::uint64_t behind) WEIR_REQUIRES(mutex_);
   RecordMetadata metadata_of(const Sealed& batch, const Awaited& record) const;
+  void call_back(const Sealed& batch, const Status& status) const;
   void finish(const Finished& finished) WEIR_EXCLUDES(mutex_);
   void run();
 

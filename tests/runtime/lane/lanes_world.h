@@ -101,7 +101,7 @@ class LanesTest {
   Offset commit_value() { return engine.dispatcher.tracker(0).commit_value(); }
   // Commits and remembers what was written.
   void commit();
-  const ShardCounters& counters() { return engine.shard.counters(); }
+  const ShardCounters& counters() const { return engine.shard.counters(); }
 
  private:
   std::vector<std::uint64_t> numbers_;

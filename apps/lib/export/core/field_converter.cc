@@ -197,10 +197,12 @@ Result<FieldConverter::Converted> FieldConverter::convert_registered(ByteView by
   if (is_new && part_ == RecordPart::kValue && format == SchemaFormat::kProtobuf) {
     plain.new_protobuf_schema = entry->first.get();
   }
-  if (!entry->second.names_units) {
-    return plain;
-  }
-  Result<Converted> converted = convert_connect(json_, *writer, arena);
+  return entry->second.names_units ? convert_units(plain, *writer, arena) : plain;
+}
+
+Result<FieldConverter::Converted> FieldConverter::convert_units(
+    Converted plain, const std::shared_ptr<const WriterSchema>& writer, TextArena& arena) {
+  Result<Converted> converted = convert_connect(json_, writer, arena);
   if (refuses_changed_forms_) {
     if (!converted.ok() && converted.error().code() != Errc::kInvalidRecord) {
       return converted;

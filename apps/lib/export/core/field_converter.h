@@ -74,6 +74,10 @@ class FieldConverter {
   Status append_by_layout(ByteView bytes);
   Status append_window(ByteView bytes);
   Result<Converted> convert_registered(ByteView bytes, HeadersView headers, TextArena& arena);
+  // For an Avro schema whose fields have a connect.name. `plain` is the form that ignores them.
+  Result<Converted> convert_units(Converted plain,
+                                  const std::shared_ptr<const WriterSchema>& writer,
+                                  TextArena& arena);
   Error changed_form(std::string_view cause) const;
   Result<Converted> convert_connect(std::string_view json,
                                     const std::shared_ptr<const WriterSchema>& writer,

@@ -6,7 +6,7 @@
 #include <version>
 
 #if _GLIBCXX_RELEASE < 16 || __cplusplus < 202302L
-#error "Weir needs C++23 and the C++ library of g++ 16. Compile with g++ 16 or newer and -std=c++23."
+#error "Weir needs C++23 and the C++ library of g++ 16. Compile with g++ 16 or newer, -std=c++23."
 #endif
 
 namespace weir::internal {

@@ -47,7 +47,7 @@ class StoppingProducer : public ::testing::TestWithParam<bool> {
         });
   }
 
-  Status send(ByteView value, Producer::Callback done = {}) {
+  Status send(ByteView value, Producer::Callback done = {}) const {
     Status sent = producer->send({"lines", {}, {}, value, kNoTimestamp, {}}, std::move(done));
     directory_.files->set_fault(nullptr);  // a directory's producer has appended by now
     return sent;

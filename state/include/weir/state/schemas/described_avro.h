@@ -299,10 +299,14 @@ constexpr Shape make_shape(std::type_identity<T> /*type*/) {
     return {.type = Type::kNull};
   } else if constexpr (std::same_as<T, bool>) {
     return {.type = Type::kBoolean};
-  } else if constexpr (std::same_as<T, float> || std::same_as<T, double>) {
-    return {.type = std::same_as<T, float> ? Type::kFloat : Type::kDouble};
-  } else if constexpr (std::same_as<T, std::string> || std::same_as<T, Bytes>) {
-    return {.type = std::same_as<T, Bytes> ? Type::kBytes : Type::kString};
+  } else if constexpr (std::same_as<T, float>) {
+    return {.type = Type::kFloat};
+  } else if constexpr (std::same_as<T, double>) {
+    return {.type = Type::kDouble};
+  } else if constexpr (std::same_as<T, std::string>) {
+    return {.type = Type::kString};
+  } else if constexpr (std::same_as<T, Bytes>) {
+    return {.type = Type::kBytes};
   } else if constexpr (std::integral<T>) {
     return integer_shape<T, T>(
         {.type = std::numeric_limits<T>::digits < 32 ? Type::kInt : Type::kLong});
