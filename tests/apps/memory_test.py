@@ -81,25 +81,16 @@ class SlowClients(metrics_test.MetricsCase):
 
 
 class FullStateDisk(Case):
-    def mount(self, options: str) -> None:
-        done = subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", self.disk], capture_output=True,
-                              check=False)
-        if done.returncode != 0:
-            self.skipTest(f"no tmpfs here: {done.stderr.decode()}")
-
     def test_a_pipeline_stops_and_continues_with_the_space_that_it_names(self) -> None:
-        self.disk = pathlib.Path(self.folder, "disk")
-        self.disk.mkdir()
-        self.mount(f"size={MIB}")
-        self.addCleanup(subprocess.run, ["umount", "-l", self.disk], check=False)
+        disk = self.small_disk(MIB)
         rng = random.Random(SEED)
         text = "\n".join("".join(rng.choices("abcdefgh", k=400)) for _ in range(6000)).encode()
         self.weir("topic", "create", "lines")
         self.weir("produce", "lines", stdin=text)
-        options = ("--state-dir", str(self.disk), *SMALL, "--config", "task.timeout.ms=300")
+        options = ("--state-dir", str(disk), *SMALL, "--config", "task.timeout.ms=300")
         self.word_count(*options, code=1)
         needed = int(re.search(r"the disk is full; .* needs up to (\d+) free bytes", self.stderr)[1])
-        self.mount(f"remount,size={MIB + needed}")
+        self.small_disk(MIB + needed)
         self.assertEqual(table(self.word_count(*options)), expected_table(text))
 
 

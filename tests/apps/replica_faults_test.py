@@ -3,9 +3,7 @@ import contextlib
 import errno
 import os
 import pathlib
-import shutil
 import subprocess
-import unittest
 import urllib.error
 import urllib.request
 
@@ -29,17 +27,10 @@ def is_full(url):
     return answer.startswith("503 ") and "is full" in answer
 
 
-@unittest.skipUnless(os.geteuid() == 0 and shutil.which("mount"), "a full disk needs root and mount")
 class FullDisk(Case):
     def setUp(self):
         super().setUp()
-        self.disk = pathlib.Path(self.folder, "disk")
-        self.disk.mkdir()
-        mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", self.disk], capture_output=True,
-                                 check=False)
-        if mounted.returncode != 0:
-            self.skipTest(f"no tmpfs here: {mounted.stderr.decode()}")
-        self.addCleanup(subprocess.run, ["umount", "-l", self.disk], check=False)
+        self.disk = self.small_disk(64 << 20)
 
     @contextlib.contextmanager
     def full_disk(self):

@@ -44,6 +44,17 @@ class Case(unittest.TestCase):
     def word_count(self, *arguments, **keywords):
         return self.run_program("word_count", "--quiet", "--until-end", *arguments, **keywords)
 
+    def small_disk(self, size):
+        """Mounts a file system of `size` bytes, or resizes it, and returns its folder."""
+        disk = pathlib.Path(self.folder, "disk")
+        options = f"remount,size={size}" if disk.exists() else f"size={size}"
+        disk.mkdir(exist_ok=True)
+        done = subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", disk], capture_output=True, check=False)
+        if done.returncode != 0:
+            self.skipTest(f"no tmpfs here: {done.stderr.decode()}")
+        self.addCleanup(subprocess.run, ["umount", "-l", disk], capture_output=True, check=False)
+        return disk
+
     def assert_fails(self, code, *parts, program="weir", arguments=(), stdin=b""):
         """The command ends with `code` and its message has all `parts`."""
         self.run_program(program, *arguments, stdin=stdin, code=code)

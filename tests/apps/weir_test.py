@@ -291,16 +291,8 @@ class Damage(Case):
         self.data = self.segment
         self.assert_fails(2, "is a file", arguments=("topic", "create", "t"))
 
-    @unittest.skipUnless(os.geteuid() == 0 and shutil.which("mount"), "a full disk needs root and mount")
     def test_a_full_disk_is_said_and_loses_nothing(self):
-        disk = os.path.join(self.folder, "disk")
-        os.mkdir(disk)
-        mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", disk], capture_output=True,
-                                 check=False)
-        if mounted.returncode != 0:
-            self.skipTest(f"no tmpfs here: {mounted.stderr.decode()}")
-        self.addCleanup(subprocess.run, ["umount", "-l", disk], check=False)
-        self.data = os.path.join(disk, "data")
+        self.data = str(self.small_disk(8 << 20) / "data")
         self.weir("topic", "create", "t")
         self.weir("produce", "t", stdin=b"before\n")
         self.weir("produce", "t", stdin=(b"x" * 1000 + b"\n") * 12_000, code=1)

@@ -148,7 +148,8 @@ class Files(ExportCase):
                  (2, "enum E { A = 0; } repeated E e = 2;", ("key", "value")),
                  (2, "optional group G = 2 { required int32 x = 3; }", ("key", "value")),
                  (2, "extensions 9; extend M { repeated int32 x = 9; }", ("key", "value")),
-                 (3, "google.protobuf.Struct s = 2;", ("key",))]
+                 (3, "google.protobuf.Struct s = 2;", ("key",)),
+                 (3, "google.protobuf.NullValue n = 2;", ("key",))]
         registry = self.registry({
             number: ("PROTOBUF", f'syntax = "proto{syntax}"; import "google/protobuf/struct.proto"; '
                                  f'message M {{ {"required" * (syntax == 2)} int32 id = 1; {fields} }}')
