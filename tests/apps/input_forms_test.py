@@ -111,6 +111,11 @@ class Orders(Case):
                          [("unknown", "2024-03-02", "20.00", "20")])
         self.assertNotIn("not counted", self.stderr)
 
+    def test_the_advice_for_a_long_line_names_no_option(self):
+        order = {"id": "o", "customer": "c", "time": "2024-03-01"}
+        self.orders(orders=[order | {"note": "x" * 1_000_000}, order], code=1)
+        self.assertIn("orders:1: skipped: the line exceeds 1 MB; put each record on its own line\n", self.stderr)
+
     def test_no_part_of_an_array_is_counted(self):
         payment = '{"order":"o","amount":1,"time":"2024-03-02"}'
         self.orders(orders=[{"id": "o", "customer": "c", "time": "2024-03-01"}],

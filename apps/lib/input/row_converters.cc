@@ -19,6 +19,15 @@ bool may_be_plain(const Conversion& how) {
          how.format.time_unit.empty();
 }
 
+// A file that was declared to be JSON Lines is not a document, and its program may lack --records.
+Error long_line_error(const FileFormat& format) {
+  std::string message = "the line exceeds 1 MB; put each record on its own line";
+  if (format.input_format != "jsonl") {
+    message += ", or select the array of a JSON document with --records";
+  }
+  return {Errc::kRecordTooLarge, std::move(message)};
+}
+
 class LineConverter final : public RowConverter {
  public:
   LineConverter(const Conversion& how, Notices& notices)
@@ -33,10 +42,7 @@ class LineConverter final : public RowConverter {
     for (const RawRows::Row& row : rows.rows()) {
       const std::string_view text = rows.text(row);
       if (row.kind == RawRows::Kind::kLongLine) {
-        decoder.add(Error(Errc::kRecordTooLarge,
-                          "the line exceeds 1 MB; put each record on its own line, or select the "
-                          "array of a JSON document with --records"),
-                    row.line);
+        decoder.add(long_line_error(format_), row.line);
       } else if (credit > 0 && decoder.add_plain(text, row.line)) {
         ++credit;
       } else if (type_.is_text || type_.is_object ||
