@@ -140,20 +140,20 @@ class Lines(AveragesCase):
     def test_bad_lines_are_named_counted_and_the_others_averaged(self):
         rows = table(self.averages("--quotes", "-", stdin=self.BAD, code=1))
         self.assertEqual(rows, [("A", "1.5", 2)])
-        for part in ("line 2 is invalid: expected 3 fields", "line 3 is invalid: 'yesterday' is not a",
-                     "line 4 is invalid: the price 'two' is not a decimal", "line 5 is invalid: the symbol is empty",
-                     "line 6 is invalid: '2024-02-30'", "line 7 is invalid: '1969-13-31'",
-                     "line 8 is invalid: the date 2999-01-01", "message.timestamp.after.max.ms",
-                     "line 9 is invalid: the price '1e19' has more than 18 digits",
-                     "line 10 is invalid: the price '0.0000000000000000001' has more than 18 decimals",
-                     "line 11 is invalid: text follows a closing quotation mark",
-                     "line 12 is invalid: an unquoted field contains", "2 quotes sent to topic quotes, 11 bad lines"):
+        for part in ("stdin:2: skipped: expected 3 fields", "stdin:3: skipped: 'yesterday' is not a",
+                     "stdin:4: skipped: the price 'two' is not a decimal", "stdin:5: skipped: the symbol is empty",
+                     "stdin:6: skipped: '2024-02-30'", "stdin:7: skipped: '1969-13-31'",
+                     "stdin:8: skipped: the date 2999-01-01", "message.timestamp.after.max.ms",
+                     "stdin:9: skipped: the price '1e19' has more than 18 digits",
+                     "stdin:10: skipped: the price '0.0000000000000000001' has more than 18 decimals",
+                     "stdin:11: skipped: text follows a closing quotation mark",
+                     "stdin:12: skipped: an unquoted field contains", "2 quotes sent to topic quotes, 11 bad lines"):
             self.assertIn(part, self.stderr)
 
     def test_the_policy_for_bad_lines_is_the_users(self):
         rows = table(self.averages("--quotes", "-", "--bad-lines", "skip", stdin=self.BAD))
         self.assertEqual(rows, [("A", "1.5", 2)])
-        self.assertNotIn("line 2", self.stderr)
+        self.assertNotIn("stdin:2", self.stderr)
         self.assertIn("11 bad lines", self.stderr)
         self.setUp()
         self.averages("--quotes", "-", "--bad-lines", "stop", stdin=self.BAD, code=1)
@@ -170,18 +170,25 @@ class Lines(AveragesCase):
 
     def test_many_bad_lines_are_not_all_named(self):
         self.averages("--quotes", "-", stdin=b"nonsense\n" * 1000, code=1)
-        self.assertEqual(self.stderr.count("is invalid"), 20)
+        self.assertEqual(self.stderr.count("skipped: "), 20)
         self.assertIn("1000 bad lines", self.stderr)
+
+    def test_a_row_of_many_lines_is_one_report(self):
+        self.averages("--quotes", "-", stdin=b'A,2024-01-02,1\n"A' + b"\n" * 29 + b'B",2024-01-02,x\nA,2024-01-02,y\n',
+                      code=1)
+        for part in ("stdin:2: skipped: the price 'x'", "the row ends in line 31", "stdin:32: skipped: the price 'y'",
+                     "31 bad lines"):
+            self.assertIn(part, self.stderr)
 
     def test_a_quote_that_is_never_closed_is_bounded_and_said(self):
         rest = b"".join(b"B,2024-01-02,%d\n" % i for i in range(20_000))
         rows = table(self.averages("--quotes", "-", stdin=b'A,2024-01-02,1\n"A,2024-01-02,1\n' + rest, code=1))
-        self.assertIn("stdin: line 2 is invalid: a quotation mark is not closed", self.stderr)
+        self.assertIn("stdin:2: skipped: a quotation mark is not closed", self.stderr)
         self.assertEqual(rows[0], ("A", "1", 1))
         self.assertEqual(rows[1][2], 20_000)
         self.setUp()
         self.averages("--quotes", "-", stdin=b'A,2024-01-02,"1', code=1)
-        self.assertIn("line 1 is invalid: a quotation mark is not closed", self.stderr)
+        self.assertIn("stdin:1: skipped: a quotation mark is not closed", self.stderr)
 
     def test_a_value_of_another_program_stops_it_by_name_or_is_skipped(self):
         self.average(b"A,2024-01-02,1\n")

@@ -208,7 +208,7 @@ class Follow(Case):
         self.process.terminate()
         errors = self.process.communicate(timeout=TIMEOUT)[1]
         self.assertEqual(self.process.returncode, 1)
-        self.assertEqual(errors.count(b"line 1 is invalid: the price 'abc'"), 1)
+        self.assertEqual(errors.count(b"q.csv:1: skipped: the price 'abc'"), 1)
         self.assertIn(b"1 bad line", errors)
 
     def test_rows_that_wait_for_the_format_are_reported_when_it_stops(self):

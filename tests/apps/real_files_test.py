@@ -90,7 +90,7 @@ class Layouts(FileCase):
     def test_an_unclosed_quotation_mark_costs_one_line(self):
         for rest in (CLEAN, CLEAN.replace("A", '"A"')):
             self.assertEqual(self.read(rest.replace("\n", '\n"X,2024-01-02,1\n', 1), code=1), RESULT)
-            self.assertIn("line 2 is invalid: a quotation mark is not closed", self.stderr)
+            self.assertIn("A.csv:2: skipped: a quotation mark is not closed", self.stderr)
             self.assertIn("1 bad line\n", self.stderr)
 
 
@@ -109,7 +109,7 @@ class Values(FileCase):
 
     def test_a_late_row_settles_the_date_order(self):
         self.read("A,02/01/2024,1\n" * 20_000 + "A,13/01/2024,1\nA,01/14/2024,1\n", code=1)
-        self.assertIn("line 20002 is invalid", self.stderr)
+        self.assertIn("A.csv:20002: skipped", self.stderr)
         self.assertEqual(self.records("timestamp")[:-1], [1704153600000] * 20_000)
 
     def test_one_row_does_not_rescale_the_others(self):

@@ -1,6 +1,5 @@
 #include "apps/samples/averages/quote_feeder.h"
 
-#include "apps/lib/cli/output.h"
 #include "apps/lib/input/ascii.h"
 #include "apps/lib/input/text/escape.h"
 
@@ -18,10 +17,6 @@ constexpr int kPollIntervalMs = 100;
 // Rows that are held back are reported once the input has been idle for this long.
 constexpr int kStalledMs = 3000;
 
-std::string quantity(std::uint64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 cli::FollowPosition::Options position_options(const std::string& topic, const std::string& path) {
   return {"averages-file-positions", topic, path, "quotes",
           "--input, --output and --application-id"};
@@ -30,7 +25,9 @@ cli::FollowPosition::Options position_options(const std::string& topic, const st
 }  // namespace
 
 QuoteFeeder::QuoteFeeder(Backend& log, Options options, std::unique_ptr<cli::InputFile> file)
-    : log_(log), options_(std::move(options)), file_(std::move(file)) {}
+    : log_(log), options_(std::move(options)), file_(std::move(file)) {
+  notices_.set_file(file_->name());
+}
 
 Result<std::unique_ptr<cli::Feeder>> QuoteFeeder::open(Backend& log, const Options& options) {
   WEIR_TRY_ASSIGN(std::unique_ptr<cli::InputFile> file,
@@ -48,13 +45,13 @@ Status QuoteFeeder::run(log::Producer& producer, const std::string& topic) {
   if (!read.ok()) {
     const std::string partial = fmt::format(
         "; already sent: {} up to line {}, which you must omit when you send the input again",
-        quantity(sent_, "quote"), line_);
+        cli::count_with_noun(sent_, "quote"), line_);
     return Error(read.error().code(), fmt::format("{}: {}{}", file_->name(), read.error().message(),
                                                   sent_ > 0 && !position_ ? partial : ""));
   }
   if (!options_.quiet) {
-    cli::say("averages: {} sent to topic {}, {}\n", quantity(sent_, "quote"), topic_,
-             quantity(bad_, "bad line"));
+    cli::say("averages: {} sent to topic {}, {}\n", cli::count_with_noun(sent_, "quote"), topic_,
+             cli::count_with_noun(bad_, "bad line"));
   }
   return {};
 }
@@ -277,28 +274,23 @@ Status QuoteFeeder::send(const Quote& quote) {
 }
 
 Status QuoteFeeder::refuse(const Quote& quote, const std::string& why) {
-  const std::string message =
-      quote.line == quote.last_line
-          ? fmt::format("line {} is invalid: {}", quote.line, cli::escaped(why))
-          : fmt::format("lines {} to {} are invalid: {}", quote.line, quote.last_line,
-                        cli::escaped(why));
+  std::string cause = cli::escaped(why);
+  if (quote.last_line != quote.line) {
+    cause += fmt::format("; the row ends in line {}", quote.last_line);
+  }
   if (options_.bad_lines == BadLines::kStop) {
     return Error(Errc::kInvalidRecord,
-                 fmt::format("{} (--bad-lines skip ignores such rows)", message));
+                 fmt::format("line {} is invalid: {} (--bad-lines skip ignores such rows)",
+                             quote.line, cause));
   }
   if (producer_ == nullptr) {
     return {};
   }
+  bad_ += quote.last_line - quote.line + 1;
   const bool is_repeat =
       quote.has_unknown_date_format && std::exchange(reported_date_format_, true);
-  const bool is_reported =
-      !is_repeat && options_.bad_lines == BadLines::kReport && bad_ < kBadLinesNamed;
-  bad_ += quote.last_line - quote.line + 1;
-  if (is_reported) {
-    cli::say("averages: {}: {}\n", file_->name(), message);
-    if (bad_ >= kBadLinesNamed) {
-      cli::say("averages: further bad lines are only counted\n");
-    }
+  if (!is_repeat && options_.bad_lines == BadLines::kReport) {
+    notices_.warn("skipped lines", quote.line, "skipped: " + cause);
   }
   return {};
 }

@@ -1,7 +1,9 @@
 #pragma once
 
 #include "apps/lib/cli/follow_position.h"
+#include "apps/lib/cli/output.h"
 #include "apps/lib/cli/stream_program.h"
+#include "apps/lib/input/notices.h"
 #include "apps/lib/input/text/input_file.h"
 #include "apps/samples/averages/quote_reader.h"
 #include "apps/samples/averages/symbol_spellings.h"
@@ -27,11 +29,9 @@ enum class BadLines {
 // timestamp. A regular file that is not followed is checked before any of it is sent.
 //
 // Threading: run() on one thread; stop() from any.
-// Bounds:    reports at most kBadLinesNamed invalid rows and only counts the rest.
+// Bounds:    reports as many invalid rows as cli::Notices allows, and only counts the rest.
 class QuoteFeeder : public cli::Feeder {
  public:
-  static constexpr std::uint64_t kBadLinesNamed = 20;
-
   struct Options {
     std::string path;  // or "-"
     BadLines bad_lines = BadLines::kReport;
@@ -72,6 +72,7 @@ class QuoteFeeder : public cli::Feeder {
   log::Producer* producer_ = nullptr;            // null: the quotes are only checked
   std::optional<cli::FollowPosition> position_;  // while a file is followed
   std::string topic_;
+  cli::Notices notices_{[](const std::string& text) { cli::say("averages: {}\n", text); }};
   SymbolSpellings spellings_;
   std::string columns_;  // the header line that read_all() found
   // The topic's message.timestamp.{before,after}.max.ms, checked here to name the line.
