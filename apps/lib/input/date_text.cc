@@ -222,6 +222,12 @@ bool states_time_zone(std::string_view text, std::string_view format) {
          std::ranges::any_of(text.substr(colon) | std::views::reverse, is_of_zone);
 }
 
+bool is_instant(std::string_view text, std::string_view format, Timestamp time) {
+  const std::optional<std::int64_t> number = whole_number(text);
+  return (number && text.size() >= 9 && (time == *number || time / 1000 == *number)) ||
+         states_time_zone(text, format);
+}
+
 Status check_date_format(std::string_view format) {
   if (format.find('%') != std::string_view::npos) {
     const Result<internal::TimePattern>& pattern = internal::TimePattern::cached(format);

@@ -31,6 +31,8 @@ std::optional<Timestamp> read_time_of_day(std::string_view text);
 
 // Whether a date or a time of day has an offset or a zone. `format` is as for read_date().
 bool states_time_zone(std::string_view text, std::string_view format);
+// Whether a date that read_date() has read as `time` needs no zone: it states one or is a Unix time.
+bool is_instant(std::string_view text, std::string_view format, Timestamp time);
 
 // Errors: kInvalidArgument.
 Status check_date_format(std::string_view format);

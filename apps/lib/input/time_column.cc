@@ -53,12 +53,6 @@ std::optional<internal::Iso8601Time> read_compact_time(std::string_view digits) 
                                               all.substr(10, 2), all.substr(12, 2)));
 }
 
-// read_date() makes an instant of these, and a local day or time of other numbers.
-bool is_unix_time(const std::string& cell, Timestamp time) {
-  const std::optional<std::int64_t> number = whole_number(cell);
-  return number && cell.size() >= 9 && (time == *number || time / 1000 == *number);
-}
-
 // "1.5e3" as "1500.0", because a double would lose the last digits of a time in nanoseconds.
 std::optional<std::string> without_exponent(std::string_view number, std::size_t mark) {
   constexpr std::int64_t kExponentMax = 30;
@@ -337,7 +331,7 @@ Result<CellValue> TimeColumn::convert_text(const std::string& cell) {
   constexpr Timestamp kYear2000 = 946'684'800'000;
   const DateReadings other = read_date(date, format, *time < kYear2000 ? 2 * kCenturyPivot : 0);
   const bool has_century = time == other.month_first || time == other.day_first;
-  const bool has_offset = states_time_zone(date, format) || is_unix_time(date, *time);
+  const bool has_offset = is_instant(date, format, *time);
   return in_named_zone({split_nanos((WideNanos{*time} * 1'000'000) + finer_nanoseconds(date)),
                         has_offset, has_offset ? std::string_view() : zone_name},
                        CellValue::kRespelled | (has_century ? 0U : CellValue::kShortYear));

@@ -9,8 +9,8 @@
 namespace weir::averages {
 namespace {
 
-bool is_midnight(const cli::DateReadings& date) {
-  return date.day_first.value_or(date.month_first.value_or(0)) % 86'400'000 == 0;
+Timestamp any_reading(const cli::DateReadings& date) {
+  return date.day_first.value_or(date.month_first.value_or(0));
 }
 
 template <class Change>
@@ -21,12 +21,6 @@ cli::DateReadings changed(cli::DateReadings date, Change change) {
     }
   }
   return date;
-}
-
-bool is_unix_time(const std::string& text, const cli::DateReadings& date) {
-  const std::optional<std::int64_t> number = cli::whole_number(text);
-  return number && text.size() >= 9 && date.day_first &&
-         (*date.day_first == *number || *date.day_first / 1000 == *number);
 }
 
 }  // namespace
@@ -47,10 +41,8 @@ RowClock::RowClock(const CsvLayout& layout, const CsvOptions& options, Timestamp
 
 Result<cli::DateReadings> RowClock::complete(cli::DateReadings date,
                                              const std::vector<std::string>& fields) {
-  const std::string& date_text = fields[date_column_];
-  bool is_local =
-      zone_ && !cli::states_time_zone(date_text, date_format_) && !is_unix_time(date_text, date);
-  if (!is_midnight(date)) {
+  bool is_local = zone_ && !cli::is_instant(fields[date_column_], date_format_, any_reading(date));
+  if (any_reading(date) % 86'400'000 != 0) {
     time_column_.reset();  // the dates of this file have their own times
   }
   if (time_column_ && *time_column_ < fields.size() && !fields[*time_column_].empty()) {
@@ -71,7 +63,7 @@ Result<cli::DateReadings> RowClock::complete(cli::DateReadings date,
                                  "or ignore the column with --time-column none",
                                  text.substr(0, 64)));
       }
-      is_local = zone_ && !cli::states_time_zone(text, date_format_) && !is_unix_time(text, date);
+      is_local = zone_ && !cli::is_instant(text, date_format_, any_reading(date));
     }
   }
   if (!date.zone_name.empty()) {
