@@ -164,6 +164,16 @@ class Averages(Case):
         self.assert_fails(2, "Mars/Base", program="averages",
                           arguments=("--calendar", "day", "--time-zone", "Mars/Base"))
 
+    def test_a_repeated_hour_is_decided_by_its_abbreviation_or_the_order_of_rows(self):
+        # Berlin's clocks go back from 03:00 to 02:00 at 01:00 UTC.
+        expected = [("2024-10-27T00:00", "2024-10-27T01:00", "2"), ("2024-10-27T01:00", "2024-10-27T02:00", "6")]
+        for rows in (("02:15,1", "02:45,3", "02:15,5", "02:45,7"),
+                     ("02:15 CET,5", "02:15 CEST,1", "02:45 CET,7", "02:45 CEST,3")):
+            for day in "2024-10-27", "27.10.2024":
+                with self.subTest(rows=rows, day=day):
+                    text = "".join(f"A,{day} {row}\n" for row in rows)
+                    self.assertEqual(self.windows(text, "--window", "1h", "--time-zone", "Europe/Berlin"), expected)
+
     def test_dates_without_an_offset_are_in_the_time_zone(self):
         # This day has 23 hours. The Unix time is 23:59:59 in New York, and the last row is the next midnight.
         text = "A,2024-03-10,1\nA,2024-03-10 23:59,2\nA,1710129599,3\nA,2024-03-11T04:00:00Z,9\n"

@@ -228,6 +228,18 @@ bool is_instant(std::string_view text, std::string_view format, Timestamp time) 
          states_time_zone(text, format);
 }
 
+std::string_view trailing_zone_name(std::string_view cell) {
+  const std::size_t space = cell.rfind(' ');
+  if (space == std::string_view::npos || cell.find(':') > space) {
+    return {};
+  }
+  const std::string_view word = cell.substr(space + 1);
+  const bool is_name = word.size() >= 3 && word[0] >= 'A' && word[0] <= 'Z' &&
+                       !is_digit(word.back()) && word.find('.') == std::string_view::npos &&
+                       word != "UTC" && word != "GMT";
+  return is_name ? word : std::string_view();
+}
+
 Status check_date_format(std::string_view format) {
   if (format.find('%') != std::string_view::npos) {
     const Result<internal::TimePattern>& pattern = internal::TimePattern::cached(format);

@@ -29,9 +29,11 @@ DateReadings read_date(const std::string& text, const std::string& format, Times
 // "9:30", "4:00:00 PM" or "16:00 +01:00" as milliseconds after midnight UTC.
 std::optional<Timestamp> read_time_of_day(std::string_view text);
 
+// The last word of "2024-10-27 02:30 CEST", or nothing. read_date() knows UTC, GMT, AM and PM.
+std::string_view trailing_zone_name(std::string_view cell);
 // Whether a date or a time of day has an offset or a zone. `format` is as for read_date().
 bool states_time_zone(std::string_view text, std::string_view format);
-// Whether a date that read_date() has read as `time` needs no zone: it states one or is a Unix time.
+// Whether a date that read_date() has read as `time` states its zone or is a Unix time.
 bool is_instant(std::string_view text, std::string_view format, Timestamp time);
 
 // Errors: kInvalidArgument.

@@ -73,19 +73,6 @@ std::optional<std::string> without_exponent(std::string_view number, std::size_t
                                             : (digits + zeros).insert(point + zeros.size(), "."));
 }
 
-// The last word of "2024-10-27 02:30 CEST", or nothing. read_date() knows UTC, GMT, AM and PM.
-std::string_view trailing_zone_name(std::string_view cell) {
-  const std::size_t space = cell.rfind(' ');
-  if (space == std::string_view::npos || cell.find(':') > space) {
-    return {};
-  }
-  const std::string_view word = cell.substr(space + 1);
-  const bool is_name = word.size() >= 3 && word[0] >= 'A' && word[0] <= 'Z' &&
-                       !is_digit(word.back()) && word.find('.') == std::string_view::npos &&
-                       word != "UTC" && word != "GMT";
-  return is_name ? word : std::string_view();
-}
-
 Error no_time(const std::string& cell) {
   return {Errc::kInvalidRecord,
           fmt::format("'{}' is not a time; set --date-format to mdy, dmy or a pattern such as "

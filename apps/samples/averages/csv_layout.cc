@@ -134,7 +134,7 @@ class LayoutSearch {
   // Dates that are plain numbers, such as 20260301, are the last choice: a volume looks the same.
   Column date_column_of(const Row& row) const {
     const auto dates = columns_where(row, [this](const std::string& field) {
-      return cli::read_date(field, options_.date_format, now_).is_valid();
+      return read_quote_date(field, options_.date_format, now_).is_valid();
     });
     const auto spelled =
         std::ranges::find_if(dates, [&row](std::size_t i) { return !is_number(row[i]); });
@@ -263,6 +263,18 @@ Result<std::optional<CsvLayout>> detect_layout(std::string_view head, TextEnd en
   return std::optional(CsvLayout{});
 }
 
+cli::DateReadings read_quote_date(const std::string& text, const std::string& format,
+                                  Timestamp now) {
+  const std::string_view zone_name = format.contains('%') ? "" : cli::trailing_zone_name(text);
+  if (zone_name.empty()) {
+    return cli::read_date(text, format, now);
+  }
+  const std::string rest = text.substr(0, text.size() - zone_name.size() - 1);
+  cli::DateReadings date = cli::read_date(rest, format, now);
+  date.zone_name = cli::states_time_zone(rest, format) ? "" : zone_name;
+  return date;
+}
+
 std::string header_line(const CsvLayout& layout) {
   if (layout.header.empty()) {
     return {};
@@ -294,7 +306,7 @@ std::optional<CsvLayout> inherit_layout(const std::string& header, std::string_v
   }
   layout->header_end = 0;
   const auto is_date = [&](const std::string& field) {
-    return cli::read_date(field, options.date_format, now).is_valid();
+    return read_quote_date(field, options.date_format, now).is_valid();
   };
   CsvReader reader(layout->separator);
   reader.append(head, end);

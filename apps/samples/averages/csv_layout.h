@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/lib/input/csv_reader.h"
+#include "apps/lib/input/date_text.h"
 
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
@@ -42,6 +43,10 @@ struct CsvLayout {
   std::uint64_t header_end = 0;          // the last line of titles and headers
   std::optional<std::size_t> time = {};  // the time of day, if a column is named so or was chosen
 };
+
+// As cli::read_date(), but the name of a zone may follow the time even without a pattern.
+cli::DateReadings read_quote_date(const std::string& text, const std::string& format,
+                                  Timestamp now);
 
 // Detects the layout from the start of a text. Returns nullopt if it needs more text.
 // Bounds: decides within 100 rows or 1 MiB. Errors: kInvalidArgument names the option to use.

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <functional>
 
 namespace weir::averages {
 namespace {
@@ -34,8 +35,11 @@ RowClock::RowClock(const CsvLayout& layout, const CsvOptions& options, Timestamp
   if (is_guess_ && layout.symbol != layout.date + 1 && layout.price != layout.date + 1) {
     time_column_ = layout.date + 1;
   }
-  if (!options.time_zone.empty()) {
-    zone_ = internal::TimeZone::load(options.time_zone);
+  if (auto zone =
+          options.time_zone.empty() ? std::nullopt : internal::TimeZone::load(options.time_zone)) {
+    zone_ = std::make_unique<internal::TimeZone>(std::move(*zone));
+    month_first_.emplace(*zone_);
+    day_first_.emplace(*zone_);
   }
 }
 
@@ -56,7 +60,7 @@ Result<cli::DateReadings> RowClock::complete(cli::DateReadings date,
       is_local = zone_ && !cli::states_time_zone(text, {});
     } else if (!is_guess_) {
       // Some files repeat the date in their time column, or have Unix times there.
-      date = cli::read_date(text, date_format_, now_);
+      date = read_quote_date(text, date_format_, now_);
       if (!date.is_valid() || (text.size() < 9 && cli::whole_number(text))) {
         return Error(Errc::kInvalidRecord,
                      fmt::format("'{}' is not a time of day like the others; write it as 09:30:00, "
@@ -69,10 +73,10 @@ Result<cli::DateReadings> RowClock::complete(cli::DateReadings date,
   if (!date.zone_name.empty()) {
     const std::chrono::seconds local(date.day_first.value_or(0) / 1000);
     WEIR_TRY_ASSIGN(const std::chrono::seconds offset,
-                    cli::named_offset(date.zone_name, local, zone_ ? &*zone_ : nullptr));
+                    cli::named_offset(date.zone_name, local, zone_.get()));
     return changed(date, [offset](Timestamp time) { return time - (1000 * offset.count()); });
   }
-  return is_local ? changed(date, [this](Timestamp time) { return from_local(time); }) : date;
+  return is_local ? from_local(date) : date;
 }
 
 // Spreadsheets drop leading zeros, so 1500 is 00:15:00 in a file whose first time has seconds.
@@ -92,10 +96,15 @@ std::optional<Timestamp> RowClock::read_digits(const std::string& text) {
       fmt::format("{}:{:02}:{:02}", digits / 10'000, digits / 100 % 100, digits % 100));
 }
 
-// A time that occurs twice is the earlier one. One that is skipped is the moment of the change.
-Timestamp RowClock::from_local(Timestamp time) const {
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(std::chrono::milliseconds(time));
-  return time + ((zone_->first_time_at(seconds.count()) - seconds.count()) * 1000);
+cli::DateReadings RowClock::from_local(cli::DateReadings date) {
+  const auto convert = [](cli::LocalTimes& times, Timestamp time) {
+    const std::int64_t local =
+        std::chrono::floor<std::chrono::seconds>(std::chrono::milliseconds(time)).count();
+    return time + ((times.choose(times.instants_of(local)) - local) * 1000);
+  };
+  date.month_first = date.month_first.transform(std::bind_front(convert, std::ref(*month_first_)));
+  date.day_first = date.day_first.transform(std::bind_front(convert, std::ref(*day_first_)));
+  return date;
 }
 
 }  // namespace weir::averages

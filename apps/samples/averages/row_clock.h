@@ -1,10 +1,12 @@
 #pragma once
 
 #include "apps/lib/input/date_text.h"
+#include "apps/lib/input/local_times.h"
 #include "apps/samples/averages/csv_layout.h"
 
 #include <weir/operators/internal/time_zone.h>
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,14 +25,16 @@ class RowClock {
 
  private:
   std::optional<Timestamp> read_digits(const std::string& text);
-  Timestamp from_local(Timestamp time) const;
+  cli::DateReadings from_local(cli::DateReadings date);
 
   std::size_t date_column_;
   std::optional<std::size_t> time_column_;
   bool is_guess_;  // the column merely follows the date, so only a time with a colon counts
   std::string date_format_;
   Timestamp now_;
-  std::optional<internal::TimeZone> zone_;
+  std::unique_ptr<const internal::TimeZone> zone_;
+  std::optional<cli::LocalTimes> month_first_;  // each reading has its own order of rows
+  std::optional<cli::LocalTimes> day_first_;
   std::optional<bool> has_seconds_;  // whether times without colons are hhmmss or hhmm
 };
 

@@ -33,7 +33,7 @@ bool RowParser::has_expected_width(const std::vector<std::string>& fields) {
 }
 
 cli::DateReadings RowParser::parse_date(const std::string& text) {
-  cli::DateReadings date = cli::read_date(text, options_.date_format, now_);
+  cli::DateReadings date = read_quote_date(text, options_.date_format, now_);
   saw_date_ = saw_date_ || date.is_valid();
   const std::optional<std::int64_t> number = cli::whole_number(text);
   if (!number || text.size() < 12 || !date.is_valid()) {
