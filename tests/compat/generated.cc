@@ -1,16 +1,16 @@
-// Runs a generated topology of tests/event_time on a cluster, for generated_test.py.
+// Runs a generated graph of tests/event_time/graphs on a cluster, for generated_test.py.
 //
 //   generated BOOTSTRAP_SERVER SEED MIDNIGHT COMMAND [SETTING=VALUE]...
 //
-//   create    creates the topics, stores the first third of the input and describes the scenario
+//   create    creates the topics, stores the first third of the input and describes the graph
 //   second    stores the second third
 //   third     stores the rest
 //   run       runs one instance until a signal
 //   drain     runs one instance until the group has processed the input
 //   check     closes the windows and compares the results with the serial reference
-#include "tests/event_time/model/reference.h"
-#include "tests/event_time/model/scenario_topics.h"
-#include "tests/event_time/model/topology.h"
+#include "tests/event_time/graphs/deployed.h"
+#include "tests/event_time/graphs/generator.h"
+#include "tests/event_time/graphs/topics.h"
 
 #include <weir/log/kafka_backend.h>
 #include <weir/operators/app.h>
@@ -22,27 +22,31 @@
 #include <span>
 #include <string>
 
-namespace weir::test::event_time {
+namespace weir::test::graphs {
 namespace {
 
-// The first scenario from `seed` on that has several stages and whose live run is specified.
-Scenario demanding_scenario(std::uint64_t seed, Timestamp midnight) {
+// The first graph from `seed` on that has several stages. Its topics have names of their own.
+Graph demanding_graph(std::uint64_t seed, Timestamp midnight) {
   for (;; ++seed) {
-    Scenario scenario = generate_scenario(seed, midnight);
-    if (scenario.is_specified() && scenario.timing == Timing::kRising &&
-        scenario.repartitions >= 2 && scenario.steps.size() >= 2 && scenario.partitions >= 3) {
-      return scenario;
+    Graph graph = generate_small_graph(seed, midnight);
+    if (can_be_deployed(graph, midnight) && count_repartitions(graph) >= 2) {
+      graph.topic_prefix = fmt::format("g{}-", seed);
+      return graph;
     }
   }
+}
+
+std::string application_id(const Graph& graph) {
+  return graph.topic_prefix + "app";
 }
 
 using Watch = Result<std::unique_ptr<DrainWatch>> (App::*)();
 
 // The caller limits the time.
-Status run_until_done(const Scenario& scenario, const AppOptions& options, Backend& backend,
+Status run_until_done(const Graph& graph, const AppOptions& options, Backend& backend,
                       Watch begin_watch) {
   const std::unique_ptr<Executor> executor = make_asio_executor(1);
-  App app(build_topology(scenario), options, backend,
+  App app(build_program(graph).topology, options, backend,
           {system_clock(), posix_file_system(), *executor});
   WEIR_TRY(app.start());
   WEIR_TRY_ASSIGN(const auto watch, (app.*begin_watch)());
@@ -55,10 +59,10 @@ Status run_until_done(const Scenario& scenario, const AppOptions& options, Backe
   return app.stop(std::chrono::seconds(120));
 }
 
-Status run_application(const Scenario& scenario, const std::string& command,
-                       std::span<char*> arguments, Backend& backend) {
-  std::map<std::string, std::string> settings{{"application.id", scenario.application_id()}};
-  if (!scenario.has_cache) {
+Status run_application(const Graph& graph, const std::string& command, std::span<char*> arguments,
+                       Backend& backend) {
+  std::map<std::string, std::string> settings{{"application.id", application_id(graph)}};
+  if (graph.seed % 3 == 0) {
     settings["statestore.cache.max.bytes"] = "0";
   }
   for (const std::string argument : arguments) {
@@ -66,45 +70,45 @@ Status run_application(const Scenario& scenario, const std::string& command,
   }
   WEIR_TRY_ASSIGN(const AppOptions options, AppOptions::parse(settings));
   if (command == "run") {
-    return run_until_signal(build_topology(scenario), options, backend);
+    return run_until_signal(build_program(graph).topology, options, backend);
   }
   if (command == "drain") {
-    return run_until_done(scenario, options, backend, &App::watch_drain);
+    return run_until_done(graph, options, backend, &App::watch_drain);
   }
-  WEIR_TRY(run_until_done(scenario, options, backend, &App::finish_input));
-  WEIR_TRY_ASSIGN(const Results actual, ScenarioTopics(scenario, backend).read_results());
+  WEIR_TRY(run_until_done(graph, options, backend, &App::finish_input));
+  WEIR_TRY_ASSIGN(const Results actual, GraphTopics(graph, backend).results());
   const std::string difference = find_difference(
-      scenario, serial_results(scenario), actual,
+      expected_results(graph, {}, interpret(graph)), actual,
       options.processing_guarantee == "at_least_once" ? Repeats::kAllowed : Repeats::kRefused);
   return difference.empty() ? Status() : Error(Errc::kInvalidRecord, difference);
 }
 
 Status run(std::span<char*> arguments) {
-  const Scenario scenario = demanding_scenario(std::stoull(arguments[2]), std::stoll(arguments[3]));
+  const Graph graph = demanding_graph(std::stoull(arguments[2]), std::stoll(arguments[3]));
   const std::string command = arguments[4];
   WEIR_TRY_ASSIGN(const auto kafka,
                   log::KafkaBackend::open(arguments[1], {.api_timeout = std::chrono::seconds(60)}));
-  ScenarioTopics topics(scenario, *kafka);
-  const std::size_t third = scenario.inputs.size() / 3;
+  GraphTopics topics(graph, *kafka);
+  const std::size_t third = graph.inputs.size() / 3;
   if (command == "create") {
-    fmt::print("{}\n{}", scenario.application_id(), scenario.describe());
-    WEIR_TRY(topics.create());
-    return topics.store(0, third, ScenarioTopics::Storing::kTogether);
+    fmt::print("{}\n{}", application_id(graph), graph.describe());
+    WEIR_TRY(topics.create(graph.seed % 2 == 0 ? 4 : 3));
+    return topics.store(0, third);
   }
   if (command == "second") {
-    return topics.store(third, 2 * third, ScenarioTopics::Storing::kOneByOne);
+    return topics.store(third, 2 * third, GraphTopics::Storing::kOneByOne);
   }
   if (command == "third") {
-    return topics.store(2 * third, scenario.inputs.size(), ScenarioTopics::Storing::kOneByOne);
+    return topics.store(2 * third, graph.inputs.size(), GraphTopics::Storing::kOneByOne);
   }
-  return run_application(scenario, command, arguments.subspan(5), *kafka);
+  return run_application(graph, command, arguments.subspan(5), *kafka);
 }
 
 }  // namespace
-}  // namespace weir::test::event_time
+}  // namespace weir::test::graphs
 
 int main(int argc, char** argv) {
-  const weir::Status status = weir::test::event_time::run({argv, static_cast<std::size_t>(argc)});
+  const weir::Status status = weir::test::graphs::run({argv, static_cast<std::size_t>(argc)});
   if (!status.ok()) {
     fmt::print(stderr, "{}\n", status.error().to_string());
   }

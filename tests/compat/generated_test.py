@@ -1,6 +1,6 @@
-"""Generated topologies give the results of a serial reference on a cluster when one of three instances is killed.
+"""Generated graphs give the results of a serial reference on a cluster when one of three instances is killed.
 
-See generated.cc and tests/event_time.
+See generated.cc and tests/event_time/graphs.
 """
 import os
 import pathlib

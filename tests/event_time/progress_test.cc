@@ -1,7 +1,6 @@
 #include "tests/event_time/deployment.h"
-#include "tests/event_time/model/reference.h"
-#include "tests/event_time/model/scenario_topics.h"
-#include "tests/event_time/model/topology.h"
+#include "tests/event_time/graphs/generator.h"
+#include "tests/event_time/graphs/topics.h"
 #include "tests/support/captured_log.h"
 #include "tests/support/size_of_run.h"
 #include "tests/support/succeeds.h"
@@ -15,23 +14,29 @@
 
 // What ordering must not cost: delays on quiet partitions, writes while idle, unbounded memory.
 // All times are those of the manual clock.
-namespace weir::test::event_time::progress_test {
+namespace weir::test::graphs::progress_test {
 namespace {
 
+using event_time::Deployment;
+using event_time::Settings;
 using testing::succeeds;
-using Storing = ScenarioTopics::Storing;
 
 constexpr std::int32_t kPartitions = 4;
 constexpr std::int64_t kStepsPerSecond = std::chrono::seconds(1) / Deployment::kStep;
 
-Step after_rekey(Op op, std::int64_t size = 0, std::int64_t grace = 0) {
-  return {.op = op,
-          .rekey = Rekey::kExplicit,
-          .keys = 12,
-          .partitions = kPartitions,
-          .size = size,
-          .advance = size,
-          .grace = grace};
+// Spreads the records of the source over all keys.
+Node new_keys() {
+  return {.op = Op::kMap, .inputs = {0}, .by = By::kUser, .salt = 1};
+}
+
+// Each fold follows a repartition, and emits every update.
+std::vector<Node> folds(int count) {
+  std::vector<Node> nodes{{}, new_keys()};
+  for (; count > 0; --count) {
+    nodes.push_back({.op = Op::kAggregate, .inputs = {nodes.size() - 1}, .by = By::kUser});
+    nodes.push_back({.op = Op::kToStream, .inputs = {nodes.size() - 1}});
+  }
+  return nodes;
 }
 
 std::string key_in(std::int32_t partition) {
@@ -46,35 +51,40 @@ std::string key_in(std::int32_t partition) {
 // Two instances with two threads each. Fetches are small, because a task can exceed its allowance
 // by what it has fetched.
 struct Pipeline {
-  explicit Pipeline(Scenario given)
-      : scenario(std::move(given)),
-        deployment({.fetch_bytes_max = 2048}, [this] { return build_topology(scenario); }),
-        topics(scenario, deployment.log()) {
-    EXPECT_TRUE(succeeds(topics.create()));
+  explicit Pipeline(Graph given, const Style& written = {})
+      : graph(std::move(given)),
+        style(written),
+        deployment({.fetch_bytes_max = 2048},
+                   [this] { return build_program(graph, style).topology; }),
+        topics(graph, deployment.log()) {
+    EXPECT_TRUE(succeeds(topics.create(kPartitions, style)));
+    EXPECT_TRUE(succeeds(topics.create_side_topics()));
   }
-  explicit Pipeline(std::vector<Step> steps)
-      : Pipeline(Scenario{.partitions = kPartitions, .steps = std::move(steps), .inputs = {}}) {}
+  explicit Pipeline(std::vector<Node> nodes, const Style& written = {})
+      : Pipeline(Graph{.nodes = std::move(nodes), .inputs = {}, .has_record_times = true},
+                 written) {}
 
   void start(Settings settings = {}) {
-    settings.insert({{"application.id", scenario.application_id()},
+    settings.insert({{"application.id", "progress"},
                      {"num.stream.threads", "2"},
                      {"statestore.cache.max.bytes", "0"}});
     EXPECT_TRUE(succeeds(deployment.start("a", settings)));
     EXPECT_TRUE(succeeds(deployment.start("b", settings)));
   }
   void add(std::int32_t partition, std::int64_t value, Timestamp time) {
-    scenario.inputs.push_back({0, key_in(partition), value, kMidnight + time});
+    const Instant at(std::chrono::milliseconds(kOrigin + time));
+    graph.inputs.push_back({0, {key_in(partition), "s", value, at}});
   }
   void store() {
-    const std::size_t begin = std::exchange(stored, scenario.inputs.size());
-    EXPECT_TRUE(succeeds(topics.store(begin, stored, Storing::kTogether)));
+    const std::size_t begin = std::exchange(stored, graph.inputs.size());
+    EXPECT_TRUE(succeeds(topics.store(begin, stored)));
   }
   void run_for(std::int64_t seconds) {
     EXPECT_TRUE(succeeds(deployment.step(seconds * kStepsPerSecond)));
   }
   std::string difference() {
-    return find_difference(scenario, serial_results(scenario), topics.read_results().value(),
-                           Repeats::kRefused);
+    return find_difference(expected_results(graph, style, interpret(graph)),
+                           topics.results(style).value());
   }
 
   // The end of each partition and each committed offset.
@@ -97,15 +107,16 @@ struct Pipeline {
   }
 
   testing::CapturedLog log;
-  Scenario scenario;
+  Graph graph;
+  Style style;
   Deployment deployment;
-  ScenarioTopics topics;
+  GraphTopics topics;
   std::size_t stored = 0;
 };
 
 TEST(QuietPartitions, NeverDelayAResult) {
   for (const char* guarantee : {"at_least_once", "exactly_once_v2"}) {
-    Pipeline pipeline({after_rekey(Op::kFold), after_rekey(Op::kFold)});
+    Pipeline pipeline(folds(2));
     pipeline.start({{"processing.guarantee", guarantee}});
     pipeline.run_for(2);
     // Partition 3 stays empty, 2 has only the first record, and 1 is sparse.
@@ -123,7 +134,7 @@ TEST(QuietPartitions, NeverDelayAResult) {
 }
 
 TEST(QuietPartitions, DoNotDelayTheResultsOfABacklog) {
-  Pipeline pipeline({after_rekey(Op::kFold)});
+  Pipeline pipeline(folds(1));
   pipeline.add(1, 1, 0);
   for (std::int64_t index = 1; index < 500; ++index) {
     pipeline.add(0, index, index * 1000);
@@ -138,13 +149,16 @@ TEST(QuietPartitions, DoNotDelayTheResultsOfABacklog) {
 
 // The first window's task for one key receives a single record, and then nothing.
 TEST(QuietPartitions, CloseTheirWindowsInTimeForTheNextWindow) {
-  Step first = after_rekey(Op::kWindow, 10);
-  first.rekey = Rekey::kNone;
-  Step second = after_rekey(Op::kWindow, 100, 12);
-  second.partitions = 1;
-  second.emission = Emission::kOnUpdate;
-  second.is_table = true;
-  Pipeline pipeline({first, second});
+  Pipeline pipeline(std::vector<Node>{{},
+                                      {.op = Op::kWindow, .inputs = {0}, .size = 10, .advance = 10},
+                                      {.op = Op::kWindowOfAll,
+                                       .inputs = {1},
+                                       .fold = Fold::kCount,
+                                       .order = Order::kIsIrrelevant,
+                                       .emission = Emission::kCached,
+                                       .size = 100,
+                                       .advance = 100,
+                                       .grace = 12}});
   pipeline.start();
   pipeline.add(1, 1000, 0);
   for (std::int64_t time = 1; time < 300; time += 30) {
@@ -153,8 +167,10 @@ TEST(QuietPartitions, CloseTheirWindowsInTimeForTheNextWindow) {
     pipeline.run_for(1);
   }
 
-  const std::vector<Row> closed = pipeline.topics.read_results().value().front();
-  EXPECT_EQ(std::ranges::count(closed, 1000, &Row::value), 1);
+  const Lines closed = pipeline.topics.results().value().nodes.at(1);
+  EXPECT_EQ(std::ranges::count_if(
+                closed, [](const std::string& line) { return line.contains(key_in(1) + "="); }),
+            1);
   ASSERT_TRUE(succeeds(pipeline.deployment.stop("b")));
   ASSERT_TRUE(succeeds(pipeline.deployment.finish_input()));
   EXPECT_EQ(pipeline.difference(), "");
@@ -162,8 +178,8 @@ TEST(QuietPartitions, CloseTheirWindowsInTimeForTheNextWindow) {
 
 TEST(IdleApplication, WritesNothing) {
   for (std::uint64_t seed = 1; seed <= testing::rounds<std::uint64_t>(8, 200); ++seed) {
-    Pipeline pipeline(generate_scenario(seed, kMidnight));
-    SCOPED_TRACE(fmt::format("seed {}: {}", seed, pipeline.scenario.describe()));
+    Pipeline pipeline(generate_small_graph(seed));
+    SCOPED_TRACE(fmt::format("seed {}: {}", seed, pipeline.graph.describe()));
     pipeline.store();
     pipeline.start({{"processing.guarantee", seed % 2 == 0 ? "exactly_once_v2" : "at_least_once"}});
     ASSERT_TRUE(succeeds(pipeline.deployment.drain()));
@@ -180,7 +196,10 @@ TEST(IdleApplication, WritesNothing) {
 // records, and partition 1 spreads the rest over the same time, so its task would soon be far ahead.
 // Partition 2 has as many records as 1, all at the end.
 double most_held(std::int64_t records) {
-  Pipeline pipeline({after_rekey(Op::kWindow, 1000)});
+  Pipeline pipeline(
+      std::vector<Node>{
+          {}, new_keys(), {.op = Op::kWindow, .inputs = {1}, .size = 1000, .advance = 1000}},
+      {.writes_only_leaves = true});
   for (std::int64_t index = 0; index < records + (records / 10); ++index) {
     pipeline.add(index < records ? static_cast<std::int32_t>(index % 10 == 0) : 2, index, index);
     if (index % 50 == 0) {
@@ -212,4 +231,4 @@ TEST(HeldRecords, StayBoundedWithSkewedPartitionsAndALongerHistory) {
 }
 
 }  // namespace
-}  // namespace weir::test::event_time::progress_test
+}  // namespace weir::test::graphs::progress_test

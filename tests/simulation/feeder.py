@@ -33,11 +33,11 @@ class Feeder:
                 bufsize=0,
             )
 
-    def send(self, records: list[Record], form: str = "string", aborts: bool = False) -> None:
+    def send(self, records: list[Record], aborts: bool = False) -> None:
         """The records are (topic, key, value, timestamp). The producer awaits them before it sends more."""
         for topic, key, value, _ in [] if aborts else records:
             self.sent[topic][key].append(str(value))
-        lines = [f"{form} {topic} {key} {value} {timestamp}\n" for topic, key, value, timestamp in records]
+        lines = [f"string {topic} {key} {value} {timestamp}\n" for topic, key, value, timestamp in records]
         self.flushes.append((time.time(), [] if aborts else records))
         assert self.process.stdin
         with contextlib.suppress(BrokenPipeError):  # check() reports it

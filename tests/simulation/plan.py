@@ -24,7 +24,7 @@ OPERATIONS = ("start", "stop", "restart", "grow", "idle", "watch")
 TROUBLES = ("call", "flood", "refuse", "redrive")  # of one session; they are no faults
 WAIT_SECONDS_MAX = 3  # of the other sessions, during a `watch`
 INSTANCES = {"pipeline": 2, "sessions": 2, "export": 1, "mirror": 1}
-FIRST_REJOINING_PIPELINE = 1_000_000_000  # as in program/oracle.h
+FIRST_REJOINING_PIPELINE = 1_000_000_000  # as in program/pipelines.cc
 INSTANCES_MAX = INSTANCES | {"pipeline": 4}  # the further ones exist only if an event names them
 TRIGGERS = [f"{api} {direction}" for api in API_KEYS for direction in ("request", "response")]
 
@@ -51,7 +51,7 @@ class Plan:
     seed: int  # of the schedule
     log: str
     workloads: list[str]
-    pipeline: int = 0  # the number of the generated one
+    pipeline: int | str = 0  # the number of a generated one, or a name from program/pipelines.cc
     producer: str = "weir"  # or librdkafka
     settings: dict[str, Settings] = field(default_factory=dict)  # of the server, the kind of producer and each workload
     events: list[Event] = field(default_factory=list)

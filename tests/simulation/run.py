@@ -24,7 +24,7 @@ START_SECONDS = 22  # a new instance counts as stalled after 20, and looks every
 COMMIT_SECONDS_MAX = 2  # a backlog stretches the commit interval
 SEND_SECONDS_MAX = 15  # without faults
 MESSAGE = re.compile(r"^(?:DEBUG|INFO |WARN |ERROR|EVENT) (\d{4}\S+)")
-# A generated pipeline can be unusual, and its input has late records and ends within a window.
+# A generated pipeline can be unusual, its input ends within a window, and a growth can make records late.
 EXPECTED_FINDINGS = ("topologyWarning", "recordsDropped", "windowHeld")
 
 

@@ -23,7 +23,6 @@ class Workload:
 
     name = ""
     groups: tuple[str, ...] = ()
-    input_form = "string"
     may_warn: tuple[str, ...] = ()  # texts of warnings that its program or its input calls for
 
     def __init__(self, plan: Plan, servers: Servers) -> None:
@@ -85,7 +84,7 @@ class Workload:
         """Every record is stored once, in the order of its key."""
         self.misplaced = {topic: misplaced_keys(self.servers, topic) for topic in self.inputs}
         for topic in self.inputs:
-            stored = self.servers.read(topic, self.input_form)
+            stored = self.servers.read(topic)
             for failure in differences(
                 self.feeder.name, self.feeder.sent[topic], histories(stored), self.misplaced[topic]
             ):
@@ -107,28 +106,24 @@ class Workload:
 
 
 class Pipeline(Workload):
-    """A topology of tests/event_time/model, which also has the oracle."""
+    """A graph of tests/event_time/graphs, which also has the oracle."""
 
     name = "pipeline"
-    input_form = "long"
 
     def __init__(self, plan: Plan, servers: Servers) -> None:
         super().__init__(plan, servers)
-        self.model = json.loads(self.ask("describe"))
+        self.model = json.loads(self.ask("describe", plan.pipeline))
         self.groups = tuple(self.model["groups"])
-        self.inputs, self.outputs = self.model["topics"], {self.model["results"]: 1}
+        self.inputs, self.outputs = self.model["topics"], dict.fromkeys(self.model["results"], 1)
         self.fed = 0
         self.may_warn = (
-            "takes each update of a table as a new event",
             "a join finds no row",
-            "a connected input does not lead to it",  # a window, and then a merge with another topic
             "receives simultaneous records",  # the generator does not declare that a function is commutative
-            *(() if self.model["times_rise"] else ("late",)),
         )
 
-    def ask(self, question: str, stdin: str = "") -> str:
+    def ask(self, question: str, pipeline: int | str, stdin: str = "") -> str:
         return subprocess.run(
-            [PROGRAM, question, str(self.plan.pipeline)], input=stdin, text=True, capture_output=True, check=True
+            [PROGRAM, question, str(pipeline)], input=stdin, text=True, capture_output=True, check=True
         ).stdout
 
     def command(self, incarnation: str, settings: Settings) -> list[object]:
@@ -136,7 +131,7 @@ class Pipeline(Workload):
         return [
             PROGRAM,
             "pipeline",
-            self.plan.pipeline,
+            self.model["id"],
             *self.servers.options,
             "--http",
             0,
@@ -148,16 +143,12 @@ class Pipeline(Workload):
         end = round(min(share, 1) * len(self.model["inputs"]))
         for record in self.model["inputs"][self.fed : end]:
             if self.feeder.is_transactional and self.rng.random() < 0.2:
-                self.feeder.send([record], self.input_form, aborts=True)
-            self.feeder.send([record], self.input_form)
+                self.feeder.send([record], aborts=True)
+            self.feeder.send([record])
         self.fed = end
 
     def is_exactly_once(self) -> bool:
         return self.settings.get("processing.guarantee") != "at_least_once"
-
-    def growable_topics(self) -> list[str]:
-        """The oracle does not know in which order grown partitions give equal timestamps."""
-        return super().growable_topics() if self.model["times_rise"] else list(self.outputs)
 
     def judge(self) -> Iterator[Failure]:
         finishing = self.instances[0]
@@ -169,12 +160,13 @@ class Pipeline(Workload):
         finishing.start()
         if code := finishing.end(0):
             raise Fatal("exit", finishing.name, f"--finish exited with {code}: {finishing.last_words()}")
-        rows = self.servers.read(self.model["results"], "long")
-        if verdict := self.ask("judge", "".join(f"{row['timestamp']} {row['key']} {row['value']}\n" for row in rows)):
+        consume = ("-o", "json", "consume", "--isolation-level", "read_committed")
+        records = "".join(self.servers.weir(*consume, topic) for topic in self.outputs)
+        if verdict := self.ask("judge", self.model["id"], records):
             kind, text = verdict.split(": ", 1)
             # The oracle knows the results of only one order.
-            is_reordered = (any(self.misplaced.values()) and is_reported(self.name)) or misplaced_keys(
-                self.servers, self.model["results"]
+            is_reordered = (any(self.misplaced.values()) and is_reported(self.name)) or any(
+                misplaced_keys(self.servers, topic) for topic in self.outputs
             )
             if kind == "repeat" or not is_reordered:
                 yield Failure(kind, self.name, f"{text}{self.model['text']}")

@@ -110,4 +110,9 @@ void Checker::expect_few_excuses() const {
   EXPECT_LE(std::ssize(excused_), 3 + (runs_ / 20));
 }
 
+void Checker::expect_no_excuses() const {
+  EXPECT_TRUE(excused_.empty()) << fmt::format("these seeds differed after a warning: {}",
+                                               excused_);
+}
+
 }  // namespace weir::test::graphs

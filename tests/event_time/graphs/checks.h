@@ -27,6 +27,7 @@ class Checker {
   // the run.
   void expect_to_pass(const Graph& graph, const Run& run);
   void expect_few_excuses() const;
+  void expect_no_excuses() const;
 
  private:
   struct Verdict {

@@ -1,5 +1,6 @@
 #include "tests/event_time/graphs/checks.h"
 #include "tests/event_time/graphs/generator.h"
+#include "tests/event_time/graphs/modes.h"
 
 #include <gtest/gtest.h>
 

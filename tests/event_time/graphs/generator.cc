@@ -8,6 +8,7 @@
 #include <array>
 #include <optional>
 #include <span>
+#include <utility>
 
 namespace weir::test::graphs {
 namespace {
@@ -87,12 +88,29 @@ class Generator {
   Generator(std::uint64_t seed, std::size_t forms)
       : forms_(std::span(all_forms()).first(forms)), rng_(seed), graph_{seed, {}, {}} {}
 
+  Generator&& with_record_times(Millis midnight) && {
+    graph_.has_record_times = true;
+    origin_ = midnight;
+    return std::move(*this);
+  }
+
+  Graph generate_input(std::vector<Node> nodes) && {
+    graph_.nodes = std::move(nodes);
+    add_inputs();
+    return std::move(graph_);
+  }
+
   Graph generate() && {
-    unit_ = one_of<Millis>({1, 1, 1, 5, 1000, kHour});
+    const bool is_small = graph_.has_record_times;
+    unit_ = one_of<Millis>({1, 1, 1, 5, 1000, is_small ? 1 : kHour});
     add_sources();
     const std::size_t sources = graph_.nodes.size();
+    if (is_small && rng_.chance(1, 6)) {
+      add_operator(Node{.op = Op::kLanes});
+    }
     // A form that is due may need a table to be added before it.
-    const std::size_t slots = 3 + rng_.below(kOperatorsMax - 2 - kFormsPerSeed);
+    const std::size_t slots = is_small ? kFormsPerSeed + rng_.below(3)
+                                       : 3 + rng_.below(kOperatorsMax - 2 - kFormsPerSeed);
     std::vector<std::optional<Node>> due(slots);
     for (std::size_t index = 0; index < kFormsPerSeed; ++index) {
       due[index] = forms_[((graph_.seed * kFormsPerSeed) + index) % forms_.size()];
@@ -135,13 +153,13 @@ class Generator {
 
   // Users and topics fall silent one after another.
   void add_inputs() {
-    const bool shares_milliseconds = rng_.chance(1, 2);
-    const Number count = rng_.between(30, 90);
+    const bool shares_milliseconds = rng_.chance(1, 2) && !graph_.has_record_times;
+    const Number count = rng_.between(30, 90) + (graph_.has_record_times ? 90 : 0);
     const Number users_at_end = rng_.between(1, kUsers);
-    const Number sources = std::ssize(graph_.nodes);
+    const Number sources = std::ranges::count_if(graph_.nodes, &Node::is_source);
     const Number sources_at_end = rng_.between(1, sources);
     const Number first_source = rng_.between(0, sources - 1);
-    Millis time = kOrigin - (unit_ * rng_.between(0, 60));
+    Millis time = origin_ - (unit_ * rng_.between(0, 60));
     Number micros = 0;
     for (Number index = 0; index < count; ++index) {
       if (shares_milliseconds && micros < 800 && rng_.chance(1, 2)) {
@@ -342,6 +360,7 @@ class Generator {
   Rng rng_;
   Graph graph_;
   Outputs outputs_;
+  Millis origin_ = kOrigin;
   Millis unit_ = 1;  // times and periods are its multiples, so that they often coincide
 };
 
@@ -357,6 +376,37 @@ Graph generate_graph(std::uint64_t seed) {
 
 Graph generate_graph(std::uint64_t seed, std::size_t forms) {
   return Generator(seed, forms).generate();
+}
+
+Graph generate_small_graph(std::uint64_t seed, Millis midnight) {
+  return Generator(seed, all_forms().size()).with_record_times(midnight).generate();
+}
+
+Graph generate_rejoining_graph(std::uint64_t seed, Millis midnight) {
+  Rng rng(seed);
+  Node rejoin{.op = Op::kMerge, .inputs = {2, 0}};
+  if (rng.chance(3, 4)) {
+    rejoin.op = Op::kStreamJoin;
+    rejoin.join = static_cast<Join>(rng.below(3));
+    rejoin.size = rng.between(0, 15);
+    rejoin.advance = rng.between(0, 15);
+  }
+  const Millis size = rng.between(5, 60);
+  return generate_input({{},
+                         {.op = Op::kMap, .inputs = {0}, .by = By::kUser, .salt = 1},
+                         {.op = Op::kRepartition, .inputs = {1}},
+                         rejoin,
+                         {.op = Op::kWindow,
+                          .inputs = {3},
+                          .by = rng.chance(1, 2) ? By::kKey : By::kShop,
+                          .order = Order::kIsIrrelevant,
+                          .size = size,
+                          .advance = size}},
+                        seed, midnight);
+}
+
+Graph generate_input(std::vector<Node> nodes, std::uint64_t seed, Millis midnight) {
+  return Generator(seed, 0).with_record_times(midnight).generate_input(std::move(nodes));
 }
 
 }  // namespace weir::test::graphs

@@ -77,7 +77,7 @@ bool Node::groups() const {
 
 std::string Graph::describe() const {
   constexpr std::size_t kListedInputsMax = 16;
-  std::string text;
+  std::string text = has_record_times ? "  with the timestamps of the records\n" : "";
   for (std::size_t index = 0; index < nodes.size(); ++index) {
     text += fmt::format("  {} = {}\n", index, describe_node(nodes[index]));
   }
@@ -90,6 +90,10 @@ std::string Graph::describe() const {
                         input.row.shop, input.row.n);
   }
   return text;
+}
+
+bool Graph::has(Op op) const {
+  return std::ranges::contains(nodes, op, &Node::op);
 }
 
 bool Graph::is_leaf(std::size_t node) const {

@@ -95,9 +95,9 @@ struct Node {
   Emission emission = Emission::kOnClose;
   Keying keying = Keying::kPlain;
   bool pre_aggregates = false;
-  // The other form of the operator: a store for a derived table, tombstones for kToTable, an id for
-  // kDistinct, timers that are cancelled, a merge function, a topic for late records, a
-  // number of partitions, or a frame of records.
+  // The other form of the operator: a store for a derived table, tombstones for kToTable and
+  // kTableSource, an id for kDistinct, timers that are cancelled, a merge function, a topic for late
+  // records, a number of partitions, or a frame of records.
   bool is_variant = false;
   Millis size = 0;     // also a gap, a limit, a number of keys or ranks, or a join's `before`
   Millis advance = 0;  // also a join's `after`, or a frame
@@ -111,8 +111,9 @@ struct Node {
   bool is_table() const;
   // A table whose keys or rows suit no later node.
   bool is_terminal() const;
+  bool deletes_rows() const { return is_variant && (op == Op::kToTable || op == Op::kTableSource); }
   // Whether its stream of changes keeps tombstones. Others than those of expiry may be repeated.
-  bool shows_tombstones() const { return ttl > 0 && (op != Op::kToTable || !is_variant); }
+  bool shows_tombstones() const { return ttl > 0 && !deletes_rows(); }
   // Whether `by` is the key by which it groups its inputs.
   bool groups() const;
 };
@@ -129,9 +130,14 @@ struct Graph {
   std::vector<Node> nodes;
   std::vector<Input> inputs;  // by their exact times, which all differ
   Millis advances_to = 0;     // time reaches this even if the input ends earlier
+  // The times are the timestamps of the records, so they differ by whole milliseconds. Otherwise a
+  // function takes them from the rows. Lanes read a topic directly only without such a function.
+  bool has_record_times = false;
+  std::string topic_prefix = {};  // of its inputs and outputs
 
   // One line for each node, and for each input if there are few.
   std::string describe() const;
+  bool has(Op op) const;
   bool is_leaf(std::size_t node) const;
   // Whether its results meet those of another node, now or later.
   bool is_combined(std::size_t node) const;

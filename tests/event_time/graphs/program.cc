@@ -3,21 +3,32 @@
 #include <fmt/format.h>
 
 namespace weir::test::graphs {
+namespace {
+
+// The other operators derive the names of several stores from their own.
+bool has_one_store(const Node& node) {
+  if (node.op == Op::kWindow || node.op == Op::kAggregate) {
+    return node.fold != Fold::kCountDistinct;
+  }
+  return node.op == Op::kDistinct || (node.op == Op::kLanes && node.size == 0);
+}
+
+}  // namespace
 
 Program ProgramBuilder::build() && {
   for (; index_ < graph_.nodes.size(); ++index_) {
     add_node();
+  }
+  if (style_.has_extra_store) {
+    streams_.at(0).group_by_key().count(kExtraStore);
   }
   return {std::move(builder_).build(), std::move(operators_)};
 }
 
 void ProgramBuilder::add_node() {
   const Op op = node().op;
-  if (op == Op::kSource) {
-    keep(builder_.from(RowTopic::named(input_topic(index_)), &Row::at));
-  } else if (op == Op::kTableSource) {
-    keep(expiring(builder_.table_from(RowTopic::named(input_topic(index_)),
-                                      KvStore<Text, Row>{name()}, &Row::at)));
+  if (node().is_source()) {
+    add_source();
   } else if (op <= Op::kLookup) {
     keep(from_streams());
   } else if (node().has_windows()) {
@@ -33,6 +44,17 @@ void ProgramBuilder::add_node() {
   } else {
     add_table_top();
   }
+}
+
+void ProgramBuilder::add_source() {
+  const RowTopic topic = RowTopic::named(graph_.topic_prefix + input_topic(index_));
+  if (node().op == Op::kSource) {
+    keep(graph_.has_record_times ? builder_.from(topic) : builder_.from(topic, &Row::at));
+    return;
+  }
+  const KvStore<Text, Row> store{name()};
+  keep(expiring(graph_.has_record_times ? builder_.table_from(topic, store)
+                                        : builder_.table_from(topic, store, &Row::at)));
 }
 
 Rows ProgramBuilder::from_streams() {
@@ -56,19 +78,20 @@ RowTable ProgramBuilder::table_from_streams() {
   if (node().op == Op::kTop) {
     return top_records();
   }
-  return node().pre_aggregates ? pre_aggregation() : aggregation();
+  return pre_aggregates() ? pre_aggregation() : aggregation();
 }
 
 void ProgramBuilder::keep(Rows stream) {
   if (style_.names_operators) {
     stream = use("Stream::named", stream.named(name("-operator")));
   }
-  streams_.emplace(index_, stream);
+  const auto always = [](const Row& /*row*/) { return true; };
+  streams_.emplace(index_, style_.has_filters ? stream.filter(always) : stream);
   if (!is_written(graph_, style_, index_)) {
     return;
   }
   operators_.insert("Stream::to");
-  const std::string_view topic = RowTopic::named(output_topic(index_)).name;
+  const std::string_view topic = output();
   if (style_.chooses_topics) {
     const auto is_even = [](const Row& row) { return row.n % 2 == 0; };
     stream.filter(is_even).to([topic](const Row& /*row*/) { return Text(topic); });
@@ -84,7 +107,7 @@ void ProgramBuilder::keep(RowTable table) {
   tables_.emplace(index_, table);
   if (is_written(graph_, style_, index_)) {
     operators_.insert("Table::to");
-    table.to(output_topic(index_));
+    table.to(output());
   }
 }
 
@@ -167,7 +190,12 @@ GroupedRows ProgramBuilder::grouped(std::size_t side) {
 }
 
 std::string_view ProgramBuilder::name(const char* suffix) const {
-  return RowTopic::named(fmt::format("n{}{}", index_, suffix)).name;
+  const Style named{.has_new_names = style_.has_new_names && *suffix == '\0'};
+  return RowTopic::named(name_of(graph_, named, index_) + suffix).name;
+}
+
+std::string_view ProgramBuilder::output() const {
+  return RowTopic::named(graph_.topic_prefix + output_topic(index_)).name;
 }
 
 Program build_program(const Graph& graph, const Style& style) {
@@ -198,6 +226,32 @@ std::string key_text(const Node& node, const std::string& bytes) {
   }
   const auto window = Serde<Windowed<Text>>::read(bytes).value();
   return fmt::format("{}@{}", window.key, window.start);
+}
+
+bool can_add_pre_aggregation(const Node& node) {
+  return node.pre_aggregates && (node.op == Op::kAggregate || node.op == Op::kWindow) &&
+         node.fold <= Fold::kReduce;
+}
+
+bool can_change_type(const Node& node) {
+  return node.op == Op::kAggregate && !node.pre_aggregates && node.ttl == 0 &&
+         (node.fold == Fold::kReduce || node.fold == Fold::kAggregate);
+}
+
+std::string name_of(const Graph& graph, const Style& style, std::size_t node) {
+  const bool is_renamed = style.has_new_names && has_one_store(graph.nodes[node]);
+  return fmt::format("{}{}", is_renamed ? "renamed" : "n", node);
+}
+
+std::vector<std::string> renames(const Graph& graph) {
+  std::vector<std::string> entries;
+  for (std::size_t node = 0; node < graph.nodes.size(); ++node) {
+    if (has_one_store(graph.nodes[node])) {
+      entries.push_back(fmt::format("rename:{}={}", name_of(graph, {}, node),
+                                    name_of(graph, {.has_new_names = true}, node)));
+    }
+  }
+  return entries;
 }
 
 }  // namespace weir::test::graphs

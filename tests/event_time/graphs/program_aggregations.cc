@@ -21,6 +21,9 @@ RowTable ProgramBuilder::aggregation() {
         use("CogroupedStream::cogroup", first.cogroup(grouped(1), Adder{order, node().salt}));
     return expiring(use("CogroupedStream::aggregate", both.aggregate(name(), EmptyRow())));
   }
+  if (style_.has_new_types && can_change_type(node())) {
+    return aggregation_as_text(input);
+  }
   if (node().op == Op::kMaxKeys) {
     input = use("GroupedStream::max_keys", input.max_keys(static_cast<std::size_t>(node().size)));
   }
@@ -37,6 +40,22 @@ RowTable ProgramBuilder::aggregation() {
       return expiring(with_tombstones(
           use("GroupedStream::aggregate", input.aggregate(name(), EmptyRow(), Adder{order}))));
   }
+}
+
+RowTable ProgramBuilder::aggregation_as_text(const GroupedRows& input) {
+  const auto parse = [](const Text& text) {
+    return text.empty() ? Row() : Serde<Row>::read(text).value();
+  };
+  const auto add = [parse, fold = node().fold, order = node().order](const Row& row,
+                                                                     const Text& text) {
+    if (fold == Fold::kAggregate) {
+      return bytes_of(added(row, parse(text), order));
+    }
+    return bytes_of(text.empty() ? row : reduced(parse(text), row, order));
+  };
+  const KvStore<Text, Text> store{name()};
+  builder_.upgrade<Row>(store, [](const Row& old) { return bytes_of(old); });
+  return with_tombstones(input.aggregate(store, [] { return Text(); }, add).map_values(parse));
 }
 
 RowTable ProgramBuilder::pre_aggregation() {

@@ -77,6 +77,7 @@ class ProgramBuilder {
 
   // program.cc
   void add_node();
+  void add_source();
   Rows from_streams();
   RowTable table_from_streams();
   void keep(Rows stream);
@@ -101,6 +102,7 @@ class ProgramBuilder {
   // program_aggregations.cc
   RowTable to_table();
   RowTable aggregation();
+  RowTable aggregation_as_text(const GroupedRows& input);
   RowTable pre_aggregation();
   RowTable top_records();
   RowTable expiring(const RowTable& table);
@@ -129,6 +131,11 @@ class ProgramBuilder {
   const Rows& stream(std::size_t side = 0) const { return streams_.at(node().inputs[side]); }
   const RowTable& table(std::size_t side = 0) const { return tables_.at(node().inputs[side]); }
   std::string_view name(const char* suffix = "") const;
+  std::string_view output() const;
+  bool pre_aggregates() const {
+    return node().pre_aggregates &&
+           !(style_.omits_pre_aggregation && can_add_pre_aggregation(node()));
+  }
   Text Row::* member() const { return node().by == By::kUser ? &Row::user : &Row::shop; }
   std::chrono::milliseconds size() const { return std::chrono::milliseconds(node().size); }
   Grace grace() const { return {std::chrono::milliseconds(node().grace)}; }

@@ -11,6 +11,7 @@ namespace {
 
 using RowRecord = Record<Text, Row>;
 using KeyedRows = Keyed<Text, Row, Number>;
+using Lane = LaneContext<Text, Row, Number>;
 
 class FoldingProcessor final : public Processor<Text, Row> {
  public:
@@ -144,7 +145,30 @@ struct FoldAside {
   }
 };
 
+// A few records are retried, so that other keys overtake them.
+struct FoldInLane {
+  Number salt = 0;
+  Millis timer_after = 0;
+
+  Outcome operator()(const RowRecord& record, Lane& lane) const {
+    if (record.value.n % 41 == 7 && lane.attempt().attempt == 1) {
+      return Outcome::retry({Errc::kTimedOut, "the first attempt fails"});
+    }
+    const Number state = mix(lane.state().value_or(0), record.value.n + salt);
+    lane.state() = state;
+    if (timer_after > 0) {
+      lane.set_timer(record.timestamp + timer_after);
+    }
+    lane.forward({.key = record.key, .value = row_of(state)});
+    return Outcome::ok();
+  }
+};
+
 }  // namespace
+
+SessionHandler session_handler() {
+  return typed_session_handler<Text, Row, Text, Row, Number>(FoldInLane());
+}
 
 Rows ProgramBuilder::processor() {
   const Number salt = node().salt;
@@ -164,21 +188,8 @@ Rows ProgramBuilder::processor() {
                                                 : placed.process(supply, store));
 }
 
-// A few records are retried, so that other keys overtake them.
 Rows ProgramBuilder::lanes() {
-  using Lane = LaneContext<Text, Row, Number>;
-  const auto handler = [salt = node().salt, after = node().size](const RowRecord& record,
-                                                                 Lane& lane) {
-    if (record.value.n % 41 == 7 && lane.attempt().attempt == 1) {
-      return Outcome::retry({Errc::kTimedOut, "the first attempt fails"});
-    }
-    lane.state() = mix(lane.state().value_or(0), record.value.n + salt);
-    if (after > 0) {
-      lane.set_timer(record.timestamp + after);
-    }
-    lane.forward({.key = record.key, .value = row_of(*lane.state())});
-    return Outcome::ok();
-  };
+  const FoldInLane handler{node().salt, node().size};
   const auto on_timer = [](const Text& key, Timestamp time, Lane& lane) {
     lane.forward({.key = key, .value = row_of(mix(lane.state().value_or(0), time))});
     lane.state().reset();

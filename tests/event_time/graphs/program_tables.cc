@@ -67,11 +67,11 @@ void ProgramBuilder::add_table_top() {
   if (node().op == Op::kTableTop) {
     use("Table::top", table().top(name(), ranks, &Row::n))
         .map_values([](const std::pair<Text, Row>& row) { return row_of(row.second.n); })
-        .to(output_topic(index_));
+        .to(output());
   } else {
     use("GroupedTable::top", table().group_by(Regroup{member()}).top(name(), ranks, &Row::n))
         .map_values([](const Row& row) { return row_of(row.n); })
-        .to(output_topic(index_));
+        .to(output());
   }
 }
 

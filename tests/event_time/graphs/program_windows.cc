@@ -74,7 +74,7 @@ ProgramBuilder::WindowedRows ProgramBuilder::fold_windows(const Windows& windows
 template <class Key>
 void ProgramBuilder::keep_windows(Table<Key, MaybeRow> table) {
   if (node().emission == Emission::kCached) {
-    table.to(output_topic(index_));
+    table.to(output());
     return;
   }
   if (node().emission == Emission::kSuppressed) {
@@ -154,7 +154,7 @@ void ProgramBuilder::add_windows() {
   } else if (op == Op::kWindowOfAll) {
     const auto windows = use("Stream::windowed_by", stream().windowed_by(time_windows()));
     keep_windows(with_tombstones(emitting(windows).count(name()).map_values(CountAsRow())));
-  } else if (node().pre_aggregates) {
+  } else if (pre_aggregates()) {
     keep_windows(
         fold_windows(emitting(use("PreAggregatedStream::windowed_by",
                                   grouped().pre_aggregate().windowed_by(time_windows())))));

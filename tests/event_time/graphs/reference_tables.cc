@@ -13,7 +13,7 @@ namespace {
 Event updated_row(const Node& node, const Events& events) {
   Event update = events.back();
   update.micros = 0;
-  if (node.op == Op::kToTable && node.is_variant) {
+  if (node.deletes_rows()) {
     update.value = mapped_or_deleted(*update.value, node.salt);
   } else if (node.op != Op::kToTable && node.op != Op::kTableSource) {
     update.value = folded(node, events);

@@ -1,6 +1,7 @@
 #include "apps/lib/main/replay_comparison.h"
 #include "tests/event_time/graphs/checks.h"
 #include "tests/event_time/graphs/generator.h"
+#include "tests/event_time/graphs/modes.h"
 #include "tests/event_time/graphs/service.h"
 
 #include <weir/operators/internal/user_topics.h>
@@ -119,10 +120,11 @@ Result<Reported> compare_with(Service& live, const Graph& graph, const Style& st
   Reported reported;
   const auto add = [&](const std::string& topic, const main_program::Difference& difference) {
     if (difference.stored.has_value()) {
-      reported.stored[topic].insert(line_of(writers[topic], *difference.stored));
+      reported.stored[topic].insert(line_of(writers[topic], written({*difference.stored}).front()));
     }
     if (difference.replayed.has_value()) {
-      reported.replayed[topic].insert(line_of(writers[topic], *difference.replayed));
+      reported.replayed[topic].insert(
+          line_of(writers[topic], written({*difference.replayed}).front()));
     }
   };
   WEIR_TRY(comparison.drain(add).status());
@@ -234,6 +236,19 @@ TEST(GraphReplays, GiveTheFilteredResultsOfTheWholeRunForARange) {
 
 TEST(GraphReplays, ReportExactlyTheResultsThatAChangedFunctionAlters) {
   check_seeds(check_comparison, 16, Mode::kService);
+}
+
+TEST(GraphReplays, ReportOnlyAChangedFunctionAfterAGrowth) {
+  Checker checker(check_comparison);
+  for (const std::uint64_t seed : selected_seeds(6, 400)) {
+    const Graph graph = generate_small_graph(seed);
+    graphs::Run run = draw_operated_run(graph);
+    run.growth = Growth::kOrdered;
+    run.repeats = Repeats::kRefused;
+    run.has_sessions = run.changes_program = run.splits = false;
+    checker.expect_to_pass(graph, run);
+  }
+  checker.expect_few_excuses();
 }
 
 TEST(GraphReplays, LeaveARenamedTopicUntouched) {

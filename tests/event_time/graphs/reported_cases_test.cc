@@ -1,4 +1,5 @@
 #include "tests/event_time/deployment.h"
+#include "tests/event_time/graphs/modes.h"
 #include "tests/event_time/graphs/program_builder.h"
 #include "tests/event_time/graphs/topics.h"
 #include "tests/support/captured_log.h"
@@ -54,7 +55,7 @@ Text json_of(const Row& row) {
   return json;
 }
 
-Result<std::vector<FileRun::Output>> run_on_files(const Case& example, int threads) {
+Result<std::vector<Written>> run_on_files(const Case& example, int threads) {
   internal::TemporaryDirectory directory;
   WEIR_TRY_ASSIGN(const Text root, directory.create("weir-cases"));
   std::vector<FileInput> files;
@@ -69,10 +70,10 @@ Result<std::vector<FileRun::Output>> run_on_files(const Case& example, int threa
   options.num_stream_threads = threads;
   WEIR_TRY_ASSIGN(const FileRun run, run_files(topology_of(example), files, options));
   EXPECT_THAT(run.dropped, ::testing::IsEmpty());
-  return run.outputs.at(Text(kOut.name));
+  return written(run.outputs.at(Text(kOut.name)));
 }
 
-Result<std::vector<FileRun::Output>> run_as_service(const Case& example, std::int32_t partitions) {
+Result<std::vector<Written>> run_as_service(const Case& example, std::int32_t partitions) {
   event_time::Deployment deployment({.is_uneven = true}, [&] { return topology_of(example); });
   Topics topics(deployment.log());
   WEIR_TRY(topics.create(Text(kOut.name), 1));
@@ -104,7 +105,7 @@ class ReportedCases : public ::testing::TestWithParam<Way> {
       return {records.error().to_string()};
     }
     Texts results;
-    for (const FileRun::Output& record : *records) {
+    for (const Written& record : *records) {
       const Text key = record.key.value_or("null") + " ";
       if (example.writes_table) {
         std::erase_if(results, [&key](const Text& result) { return result.starts_with(key); });

@@ -17,7 +17,7 @@ std::string line_of(const Node& node, const Event& event) {
                      event.value.has_value() ? text_of(*event.value) : "null");
 }
 
-Event event_of(const Node& node, const FileRun::Output& record) {
+Event event_of(const Node& node, const Written& record) {
   return {record.key.has_value() ? key_text(node, *record.key) : "null",
           record.value.has_value() ? Serde<Row>::read(*record.value).value() : MaybeRow(),
           record.timestamp};
@@ -35,13 +35,13 @@ std::string first_of(const Lines& lines) {
 
 }  // namespace
 
-std::string line_of(const Node& node, const FileRun::Output& record) {
+std::string line_of(const Node& node, const Written& record) {
   return line_of(node, event_of(node, record));
 }
 
-Lines lines_of(const Node& node, const std::vector<FileRun::Output>& records) {
+Lines lines_of(const Node& node, const std::vector<Written>& records) {
   Events events;
-  for (const FileRun::Output& record : records) {
+  for (const Written& record : records) {
     events.push_back(event_of(node, record));
   }
   return lines_of(node, events);
@@ -82,13 +82,18 @@ std::string describe_difference(const Lines& expected, const Lines& actual) {
                      first_of(without(expected, actual)), first_of(without(actual, expected)));
 }
 
-std::string find_difference(const Results& expected, const Results& actual) {
+std::string find_difference(const Results& expected, const Results& actual, Repeats repeats) {
   std::string drops =
       actual.dropped == 0 ? "" : fmt::format("{} records were dropped. ", actual.dropped);
   for (const auto& [node, lines] : expected.nodes) {
-    if (lines != actual.nodes.at(node)) {
-      return fmt::format("{}node {} differs: {}", drops, node,
-                         describe_difference(lines, actual.nodes.at(node)));
+    Lines found = actual.nodes.at(node);
+    if (repeats == Repeats::kAllowed) {
+      Lines copies = without(found, lines);
+      std::erase_if(copies, [&lines](const std::string& line) { return !lines.contains(line); });
+      found = without(found, copies);
+    }
+    if (lines != found) {
+      return fmt::format("{}node {} differs: {}", drops, node, describe_difference(lines, found));
     }
   }
   return drops;

@@ -8,4 +8,10 @@ namespace weir::test::graphs {
 
 WEIR_JSON(Row, user, shop, n, at, trail)
 
+inline std::string bytes_of(const Row& row) {
+  std::string bytes;
+  Serde<Row>::write(row, bytes);
+  return bytes;
+}
+
 }  // namespace weir::test::graphs

@@ -1,81 +1,24 @@
 #include "tests/event_time/graphs/run.h"
 
-#include "tests/event_time/graphs/row_json.h"
-#include "tests/event_time/graphs/service.h"
-
-#include <weir/runtime/internal/temporary_directory.h>
+#include <weir/runtime/rng.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
-#include <fstream>
 
 namespace weir::test::graphs {
 namespace {
 
-AppOptions options_of(const Run& run) {
-  AppOptions options{.application_id = kApplicationId};
-  options.num_stream_threads = run.threads;
-  options.passes = run.passes;
-  return options;
-}
-
-Results results_of(const Graph& graph, const Run& run, const FileRun& finished) {
-  Results results;
-  for (std::size_t node = 0; node < graph.nodes.size(); ++node) {
-    if (is_written(graph, run.style, node)) {
-      results.nodes[node] = lines_of(graph.nodes[node], finished.outputs.at(output_topic(node)));
-    }
-  }
-  for (const auto& [reason, count] : finished.dropped) {
-    results.dropped += count;
-  }
-  return results;
-}
-
-// Rows without keys can reach the first operators without being serialized.
-bool needs_keys(const Graph& graph, std::size_t source) {
-  return graph.nodes[source].is_table() ||
-         std::ranges::any_of(graph.nodes, [source](const Node& node) {
-           return std::ranges::count(node.inputs, source) > 0 && node.by == By::kKey &&
-                  node.op != Op::kWindowOfAll;
-         });
-}
-
-std::string write_file(const std::string& path, const std::vector<Row>& rows) {
-  std::string text;
-  for (const Row& row : rows) {
-    Serde<Row>::write(row, text);
-    text += '\n';
-  }
-  std::ofstream(path) << text;
-  return path;
-}
-
-Result<Results> run_on_files(const Graph& graph, const Run& run) {
-  internal::TemporaryDirectory directory;
-  WEIR_TRY_ASSIGN(const std::string root, directory.create("weir-graphs"));
-  std::vector<FileInput> files;
-  for (std::size_t node = 0; node < graph.nodes.size() && graph.nodes[node].is_source(); ++node) {
-    std::vector<Row> rows;
-    for (const Input& input : graph.inputs) {
-      if (input.source == node) {
-        rows.push_back(input.row);
-      }
-    }
-    const auto topic = Topic<std::string, Row>::named(input_topic(node));
-    const std::string path = write_file(join_path(root, input_topic(node) + ".jsonl"), rows);
-    files.push_back(needs_keys(graph, node) ? FileInput(topic, path, &Row::user)
-                                            : FileInput(topic, path));
-  }
-  if (std::ranges::count(graph.nodes, Op::kGlobalJoin, &Node::op) > 0) {
-    files.emplace_back(Topic<std::string, Row>{kGlobalTopic},
-                       write_file(join_path(root, "global.jsonl"), global_rows()), &Row::shop);
-  }
-  WEIR_TRY_ASSIGN(const FileRun finished,
-                  run_files(build_program(graph, run.style).topology, files, options_of(run)));
-  return results_of(graph, run, finished);
+std::map<std::string, std::string> draw_settings(const Graph& graph, Rng& rng) {
+  std::map<std::string, std::string> settings;
+  const auto maybe_set = [&](const char* name, std::int64_t value) {
+    settings[name] = rng.chance(1, 2) ? std::to_string(value) : "";
+  };
+  maybe_set("commit.interval.ms", rng.between(graph.has(Op::kLanes) ? 1 : 0, 200));
+  maybe_set("weir.checkpoint.interval.ms", rng.between(100, 1000));
+  maybe_set("weir.repartition.ahead.max.bytes", rng.between(1024, 4096));
+  return settings;
 }
 
 }  // namespace
@@ -111,6 +54,7 @@ Run draw_run(std::uint64_t seed, Mode mode) {
       run.has_visitors = true;
     }
   }
+  run.is_interrupted = run.has_crashes && run.seed % 3 == 0;
   if (rng.chance(1, 2)) {
     run.passes = rng.chance(1, 3)
                      ? internal::PassSet::none()
@@ -119,26 +63,30 @@ Run draw_run(std::uint64_t seed, Mode mode) {
   return run;
 }
 
-Result<Results> replay_graph(const Graph& graph, const Run& run, ReplayOptions range) {
-  const Topology topology = build_program(graph, run.style).topology;
-  Service stored(graph, run, topology);
-  WEIR_TRY(stored.store_only());
-  range.runs_lanes = true;
-  WEIR_TRY_ASSIGN(const FileRun finished,
-                  run_replay(topology, stored.log(), options_of(run), range));
-  return results_of(graph, run, finished);
-}
-
-Result<Results> run_graph(const Graph& graph, const Run& run) {
-  if (run.mode == Mode::kFiles) {
-    return run_on_files(graph, run);
+Run draw_operated_run(const Graph& graph) {
+  Rng rng(graph.seed + (1ULL << 40U));
+  Run run{.mode = Mode::kService, .has_crashes = true, .seed = rng.next()};
+  run.partitions = static_cast<std::int32_t>(rng.between(2, 4));
+  run.instances = static_cast<int>(rng.between(1, 3));
+  run.has_live_input = rng.chance(1, 2);
+  run.has_outage = run.has_live_input && rng.chance(1, 2);
+  run.is_interrupted = rng.chance(1, 2);
+  run.is_restless = true;
+  run.repeats = rng.chance(1, 2) ? Repeats::kAllowed : Repeats::kRefused;
+  run.has_sessions = rng.chance(1, 4) && graph.has_record_times;
+  // On a shared log, sessions fence each other on threads of their own, so a seed would not repeat.
+  run.is_shared = rng.chance(1, 3) && !run.has_sessions && !graph.has(Op::kLanes);
+  run.changes_program = rng.chance(1, 3);
+  run.style.omits_pre_aggregation =
+      run.changes_program && std::ranges::any_of(graph.nodes, can_add_pre_aggregation);
+  if (rng.chance(2, 3)) {
+    // Without cuts, only a reader that knew the earlier count can keep a key's records together.
+    const bool needs_cuts = !run.has_live_input || run.has_sessions;
+    run.growth = needs_cuts || rng.chance(2, 3) ? Growth::kOrdered : Growth::kByOtherTools;
+    run.splits = rng.chance(1, 2);
   }
-  if (run.mode == Mode::kReplay) {
-    return replay_graph(graph, run, {});
-  }
-  Service service(graph, run, build_program(graph, run.style).topology);
-  WEIR_TRY(service.run());
-  return service.results();
+  run.settings = draw_settings(graph, rng);
+  return run;
 }
 
 }  // namespace weir::test::graphs

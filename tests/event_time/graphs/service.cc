@@ -1,42 +1,42 @@
 #include "tests/event_time/graphs/service.h"
 
-#include "tests/event_time/graphs/row_json.h"
+#include <weir/operators/app_snapshot.h>
+#include <weir/runtime/logger.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
+#include <numeric>
+#include <utility>
 
 namespace weir::test::graphs {
 namespace {
 
-std::string bytes_of(const Row& row) {
-  std::string bytes;
-  Serde<Row>::write(row, bytes);
-  return bytes;
-}
-
-// Such instances also die inside their calls to the log.
-bool is_interrupted(const Run& run) {
-  return run.has_crashes && run.seed % 3 == 0;
+bool has_all_tasks(const AppSnapshot& app) {
+  return std::ssize(app.tasks) == std::reduce(app.task_counts.begin(), app.task_counts.end());
 }
 
 }  // namespace
 
-Service::Service(const Graph& graph, const Run& run, const Topology& topology)
+Service::Service(const Graph& graph, const Run& run, Topology topology)
     : graph_(graph),
       run_(run),
+      style_(run.style),
+      topology_(std::move(topology)),
       rng_(run.seed),
-      deployment_({.seed = run.seed,
-                   .has_threads = run.mode == Mode::kReplay,
-                   .is_uneven = true,
-                   .is_interrupted = is_interrupted(run),
-                   .passes = run.passes},
-                  [topology] { return topology; }),
-      topics_(deployment_.log()) {
-  // After a crash, at-least-once output would repeat records, and functions would fold them again.
-  const bool is_exactly_once =
-      run.has_crashes || run.instances > 1 || run.has_visitors || rng_.chance(1, 2);
+      optional_rng_(~run.seed),
+      deployment_(deployment_options(), [this] { return topology_; }),
+      topics_(graph, deployment_.log()),
+      inputs_(graph, run_, topics_, deployment_.log()) {
+  // At-least-once output repeats records after a crash or a rebalance.
+  const bool needs_transactions =
+      run.repeats == Repeats::kRefused &&
+      (run.has_crashes || run.instances > 1 || run.has_visitors || rng_.chance(1, 2));
   settings_ = {{"application.id", kApplicationId},
-               {"processing.guarantee", is_exactly_once ? "exactly_once_v2" : "at_least_once"},
+               {"processing.guarantee", needs_transactions ? "exactly_once_v2" : "at_least_once"},
                {"num.stream.threads", std::to_string(run.threads)},
                {"poll.ms", "10"},
                {"commit.interval.ms", std::to_string(rng_.between(1, 200))}};
@@ -49,86 +49,148 @@ Service::Service(const Graph& graph, const Run& run, const Topology& topology)
   if (rng_.chance(1, 6)) {
     settings_["statestore.cache.max.bytes"] = "0";
   }
+  for (const auto& [name, value] : run.settings) {
+    settings_[name] = value;
+  }
+  std::erase_if(settings_, [](const auto& setting) { return setting.second.empty(); });
+  history_ = fmt::format("{} interrupted={} shared={} sessions={}", settings_, run.is_interrupted,
+                         run.is_shared, run.has_sessions);
+}
+
+event_time::Deployment::Options Service::deployment_options() {
+  event_time::Deployment::Options options{
+      .seed = run_.seed,
+      .has_threads = run_.has_threads || run_.mode == Mode::kReplay,
+      .is_uneven = true,
+      .is_interrupted = run_.is_interrupted,
+      .is_shared = run_.is_shared,
+      .passes = run_.passes,
+      // After the instances, which can thus see a growth end too early.
+      .each_step = [this] { return inputs_.release(); }};
+  if (run_.has_sessions) {
+    options.open_sessions = std::bind_front(&Service::open_sessions, this);
+  }
+  return options;
+}
+
+void Service::note(const std::string& event, const std::string& detail) {
+  events_.insert(event);
+  history_ += fmt::format("\n  at input {}: {} {}", stored_, event, detail);
+  WEIR_INFO("event of the run: {} {} input={}", event, detail, stored_);
+}
+
+bool Service::is_exactly_once() const {
+  return settings_.at("processing.guarantee") == "exactly_once_v2";
 }
 
 Status Service::store_only() {
   WEIR_TRY(create_topics());
-  return store_until(graph_.inputs.size());
+  return store_rest();
 }
 
 Status Service::run() {
-  const std::size_t total = graph_.inputs.size();
   WEIR_TRY(run_.has_live_input ? create_topics() : store_only());
   WEIR_TRY(start_instances());
-  while (stored_ < total) {
-    WEIR_TRY(store_until(std::min(total, stored_ + 1 + rng_.below(1 + (total / 4)))));
-    WEIR_TRY(deployment_.step(rng_.between(0, 10)));
-    WEIR_TRY(rng_.chance(1, 6) ? disturb() : Status());
-  }
+  WEIR_TRY(run_live());
   for (std::int64_t left = rng_.between(1, 2); left > 0; --left) {
     WEIR_TRY(deployment_.step(rng_.between(2, 25)));
     WEIR_TRY(disturb());
   }
+  WEIR_TRY(maybe_upgrade());
+  WEIR_TRY(finish());
+  return check_sessions();
+}
+
+Result<Results> Service::results() {
+  WEIR_TRY_ASSIGN(Results results, topics_.results(style_));
+  results.dropped = dropped_;
+  return results;
+}
+
+Status Service::create_topics() {
+  WEIR_TRY(topics_.create(run_.partitions, style_));
+  WEIR_TRY(run_.has_sessions ? Topics(log()).create(kSessionResults, 1) : Status());
+  return topics_.create_side_topics();
+}
+
+// Without real threads, no instance runs in between, so the records become visible together.
+Status Service::store_some() {
+  WEIR_TRY(maybe_grow());
+  const std::size_t total = graph_.inputs.size();
+  const std::size_t count = 1 + rng_.below(1 + (total / (run_.is_restless ? 8 : 4)));
+  const std::size_t begin = std::exchange(stored_, std::min(total, stored_ + count));
+  return run_.has_threads ? topics_.store(begin, stored_, GraphTopics::Storing::kOneByOne)
+                          : inputs_.store_until(stored_);
+}
+
+// Requires: no instance.
+Status Service::store_rest() {
+  const std::size_t total = graph_.inputs.size();
+  if (run_.growth == Growth::kNone) {
+    return topics_.store(std::exchange(stored_, total), total);
+  }
+  while (stored_ < total) {
+    WEIR_TRY(store_some());
+    WEIR_TRY(deployment_.step(inputs_.is_settled() ? 0 : optional_rng_.between(0, 20)));
+  }
+  return {};
+}
+
+Status Service::run_live() {
+  const std::size_t total = graph_.inputs.size();
+  while (stored_ < (run_.has_outage ? total / 4 : total)) {
+    WEIR_TRY(store_some());
+    WEIR_TRY(deployment_.step(rng_.between(0, 10)));
+    WEIR_TRY(rng_.chance(1, run_.is_restless ? 4 : 6) ? disturb() : Status());
+    WEIR_TRY(optional_rng_.chance(1, run_.changes_program ? 3 : 6) ? maybe_upgrade() : Status());
+  }
+  if (!run_.has_outage) {
+    return {};
+  }
+  note("outage");
+  WEIR_TRY(end_instances(0));
+  WEIR_TRY(store_rest());
+  return start_instances();
+}
+
+Status Service::finish() {
+  WEIR_TRY(await_growth());
   WEIR_TRY(rng_.chance(1, 2) ? deployment_.drain() : Status());
-  while (deployment_.instances().size() > 1) {
-    WEIR_TRY(end(std::string(deployment_.instances().rbegin()->first)));
+  WEIR_TRY(end_instances(1));
+  const std::string last = deployment_.instances().begin()->first;
+  if (!has_all_tasks(deployment_.instances().at(last).app->snapshot())) {
+    note("finish during a rebalance", last);
   }
   WEIR_TRY(deployment_.finish_input());
-  const std::string last = deployment_.instances().begin()->first;
+  WEIR_TRY(await_sessions());
+  WEIR_TRY(check_task_count());
   count_drops(last);
   WEIR_TRY(deployment_.stop(last));
   return deployment_.await_departures();
 }
 
-Result<Results> Service::results() {
-  Results results{.nodes = {}, .dropped = dropped_};
-  for (std::size_t node = 0; node < graph_.nodes.size(); ++node) {
-    if (is_written(graph_, run_.style, node)) {
-      WEIR_TRY_ASSIGN(const auto records, topics_.read(output_topic(node)));
-      results.nodes[node] = lines_of(graph_.nodes[node], records);
-    }
+Status Service::start(const std::string& instance, Fate fate) {
+  if (run_.is_restless) {
+    settings_["num.stream.threads"] = std::to_string(optional_rng_.between(1, 3));
   }
-  return results;
+  note(fate == Fate::kDies ? "die while starting" : "start",
+       fmt::format("{} with {} thread(s)", instance, settings_.at("num.stream.threads")));
+  WEIR_TRY(inputs_.release());  // the producers of a directory do not outlive its application
+  return deployment_.start(instance, settings_, fate);
 }
 
-Status Service::create_topics() {
-  for (std::size_t node = 0; node < graph_.nodes.size(); ++node) {
-    if (graph_.nodes[node].is_source()) {
-      WEIR_TRY(topics_.create(input_topic(node), run_.partitions));
-    }
-    WEIR_TRY(is_written(graph_, run_.style, node) ? topics_.create(output_topic(node), 1)
-                                                  : Status());
-  }
-  WEIR_TRY(topics_.create(kLateTopic, 1));
-  WEIR_TRY(topics_.create(kGlobalTopic, 2));
-  for (const Row& row : global_rows()) {
-    WEIR_TRY(topics_.send(kGlobalTopic, row.shop, bytes_of(row), kOrigin));
-  }
-  return topics_.flush();
-}
-
-// No instance runs in between, so the records become visible together. Their timestamps in the log
-// are those of the writes, which say nothing about their event times.
-Status Service::store_until(std::size_t end) {
-  for (; stored_ < end; ++stored_) {
-    const Input& input = graph_.inputs[stored_];
-    WEIR_TRY(topics_.send(input_topic(input.source), input.row.user, bytes_of(input.row),
-                          event_time::kMidnight));
-  }
-  return topics_.flush();
-}
-
+// Only the first one accepts changes.
 Status Service::start_instances() {
   for (int index = 0; index < run_.instances; ++index) {
-    WEIR_TRY(deployment_.start(std::string(1, static_cast<char>('a' + index)), settings_));
+    WEIR_TRY(start(std::string(1, static_cast<char>('a' + index))));
+    settings_.erase("weir.upgrade.accept");
   }
   return {};
 }
 
-// An instance ends and returns, or is replaced by one without local state.
 Status Service::disturb() {
   if (run_.has_visitors && rng_.chance(1, 2)) {
-    WEIR_TRY(deployment_.start("visitor", settings_));
+    WEIR_TRY(start("visitor"));
     WEIR_TRY(deployment_.step(rng_.between(5, 120)));
     return end("visitor");
   }
@@ -138,22 +200,46 @@ Status Service::disturb() {
   const auto& instances = deployment_.instances();
   const std::string name =
       std::next(instances.begin(), rng_.between(0, std::ssize(instances) - 1))->first;
-  if (is_interrupted(run_)) {
-    count_drops(name);
-    WEIR_TRY(deployment_.interrupt(name, event_time::Deployment::Fate::kDies));
+  // Under at-least-once, the output of a paused instance may follow that of its successor.
+  if (run_.is_interrupted && run_.is_restless && is_exactly_once() && optional_rng_.chance(1, 4)) {
+    note("hang", name);
+    return deployment_.interrupt(name, Fate::kHangs);
+  }
+  return restart(name);
+}
+
+// The instance ends and returns, or is replaced by one without local state.
+Status Service::restart(const std::string& instance) {
+  if (run_.is_interrupted && (!run_.is_restless || optional_rng_.chance(1, 2))) {
+    note("die", instance);
+    count_drops(instance);
+    WEIR_TRY(deployment_.interrupt(instance, Fate::kDies));
   } else {
-    WEIR_TRY(end(name));
+    WEIR_TRY(end(instance));
   }
   WEIR_TRY(deployment_.step(rng_.between(0, 10)));
-  return deployment_.start(rng_.chance(1, 4) ? name + "x" : name, settings_);
+  return start(rng_.chance(1, 4) ? instance + "x" : instance);
 }
 
 Status Service::end(const std::string& instance) {
   count_drops(instance);
   if (!run_.has_crashes || rng_.chance(1, 4)) {
-    return deployment_.stop(instance);
+    const bool dies = run_.is_interrupted && run_.is_restless && optional_rng_.chance(1, 2);
+    note(dies ? "die while stopping" : "stop", instance);
+    return deployment_.stop(instance, dies ? Fate::kDies : Fate::kLives);
   }
+  note("crash", instance);
   deployment_.crash(instance);
+  return {};
+}
+
+Status Service::end_instances(std::size_t remaining) {
+  const auto& instances = deployment_.instances();
+  while (instances.size() > remaining) {
+    const std::int64_t last = std::ssize(instances) - 1;
+    const std::int64_t place = run_.is_restless ? optional_rng_.between(0, last) : last;
+    WEIR_TRY(end(std::string(std::next(instances.begin(), place)->first)));
+  }
   return {};
 }
 

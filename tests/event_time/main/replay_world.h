@@ -1,6 +1,5 @@
 #pragma once
 
-#include "tests/event_time/model/scenario.h"
 #include "tests/support/succeeds.h"
 
 #include <weir/main/replay.h>
@@ -19,6 +18,7 @@
 namespace weir::test::event_time {
 
 inline constexpr Timestamp kHourMs = 3'600'000;
+inline constexpr Timestamp kDayMs = 24 * kHourMs;
 inline constexpr Timestamp kFirstOfMarch = 1'772'323'200'000;  // 2026
 
 // A log on which the application "live" runs and is replayed.

@@ -182,9 +182,6 @@ Status feed_with(const std::string& log, const Settings& settings, std::istream&
     Line line;
     std::istringstream(text) >> line.command >> line.topic >> line.key >> line.value >>
         line.timestamp;
-    if (line.command == "long") {
-      Serde<std::int64_t>::write(std::stoll(std::exchange(line.value, "")), line.value);
-    }
     if (!line.topic.empty()) {
       records.push_back(std::move(line));
       continue;

@@ -12,7 +12,6 @@ namespace weir::test::simulation {
 // list of bootstrap servers, or the absolute path of a directory. The lines are:
 //
 //   string TOPIC KEY VALUE TIMESTAMP
-//   long TOPIC KEY VALUE TIMESTAMP   with the value as eight bytes
 //   flush                            sends and commits the records, and prints the time taken
 //   abort                            the same, but aborts them after 80 ms
 //

@@ -1,13 +1,14 @@
 // The generated pipelines of a simulated deployment, their oracle and its producers.
 //
-//   simulation_program pipeline NUMBER [OPTION]...       with the options of run_main()
+//   simulation_program pipeline ID [OPTION]...           with the options of run_main()
 //   simulation_program counts NAME [OPTION]...           counts the keys of NAME.in, without end
-//   simulation_program describe NUMBER
-//   simulation_program judge NUMBER <RESULTS
+//   simulation_program describe NUMBER|NAME              also prints its ID
+//   simulation_program judge ID <RESULTS
 //   simulation_program feed LOG CLIENT [SETTING=VALUE]... <LINES
-#include "tests/event_time/model/topology.h"
+#include "tests/event_time/graphs/program.h"
 #include "tests/simulation/program/feeder.h"
 #include "tests/simulation/program/oracle.h"
+#include "tests/simulation/program/pipelines.h"
 
 #include <weir/main.h>
 
@@ -51,13 +52,17 @@ int run(int argc, char** argv) {
     return run_main(argc - 2, argv + 2, counts_of(arguments.at(2)),
                     {.application_id = arguments.at(2)});
   }
-  const event_time::Scenario scenario = pipeline_of(std::stoull(arguments.at(2)));
+  if (command == "describe") {
+    std::cout << describe(arguments.at(2));
+    return 0;
+  }
+  const graphs::Graph graph = pipeline_of(arguments.at(2)).graph;
   if (command == "pipeline") {
     argv[2] = argv[0];
-    return run_main(argc - 2, argv + 2, build_topology(scenario),
-                    {.application_id = scenario.application_id()});
+    return run_main(argc - 2, argv + 2, graphs::build_program(graph).topology,
+                    {.application_id = kApplicationId});
   }
-  std::cout << (command == "describe" ? describe(scenario) : judge(scenario, std::cin));
+  std::cout << judge(graph, std::cin);
   return 0;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "tests/event_time/model/scenario.h"
-#include "tests/event_time/model/scenario_topics.h"
+#include "tests/event_time/graphs/run.h"
+#include "tests/event_time/graphs/topics.h"
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/internal/topic_growth.h>
@@ -12,25 +12,19 @@
 #include <string>
 #include <vector>
 
-namespace weir::test::event_time {
+namespace weir::test::graphs {
 
-enum class Growth {
-  kNone,
-  kOrdered,
-  kByOtherTools,  // at once and without cuts, as by `kafka-topics --alter`
-};
-
-// Writes a scenario's input while its topics grow. Like a Kafka producer, it holds the records of a
+// Writes a graph's input while its topics grow. Like a Kafka producer, it holds the records of a
 // new partition back until that is open, and may use the previous count until the log refuses it.
 // Borrows its arguments. Requires: the log advances a growth only between the calls.
 class GrowingInputs {
  public:
-  GrowingInputs(const Scenario& scenario, ScenarioTopics& topics, Backend& log)
-      : scenario_(scenario), topics_(topics), log_(log), rng_(scenario.seed) {}
+  GrowingInputs(const Graph& graph, const Run& run, GraphTopics& topics, Backend& log)
+      : graph_(graph), run_(run), topics_(topics), log_(log), rng_(run.seed + 1) {}
 
   // Begins to grow a topic by a multiple, and returns a description. That is empty if no topic has
   // records, or the chosen one is still growing or is large enough.
-  Result<std::string> grow(Growth growth);
+  Result<std::string> grow();
   // Stores or holds the inputs before `end`.
   Status store_until(std::size_t end);
   // Stores the held records whose partitions have opened.
@@ -51,8 +45,9 @@ class GrowingInputs {
   Result<internal::GrowthPhase> phase_of(std::size_t topic);
   Status send(const Input& input);
 
-  const Scenario& scenario_;
-  ScenarioTopics& topics_;
+  const Graph& graph_;
+  const Run& run_;
+  GraphTopics& topics_;
   Backend& log_;
   Rng rng_;
   std::size_t sent_ = 0;
@@ -60,4 +55,4 @@ class GrowingInputs {
   std::map<std::size_t, Growing> growing_;
 };
 
-}  // namespace weir::test::event_time
+}  // namespace weir::test::graphs
