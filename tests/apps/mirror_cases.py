@@ -11,7 +11,7 @@ from support import BIN, FULL, TIMEOUT, Case, wait_until
 
 def java_partition(key, partitions):
     """Kafka's default partitioner: MurmurHash2 with the seed 0x9747b28c."""
-    data, m, mask = key.encode(), 0x5BD1E995, 0xFFFFFFFF
+    data, m, mask = key.encode(errors="surrogateescape"), 0x5BD1E995, 0xFFFFFFFF
     h, whole = 0x9747B28C ^ len(data), len(data) // 4 * 4
     for at in range(0, whole, 4):
         k = int.from_bytes(data[at:at + 4], "little") * m & mask

@@ -25,7 +25,7 @@ GUARANTEES = ("exactly_once_v2", "at_least_once")
 
 
 class Run:
-    """One scenario on a cluster."""
+    """One generated graph on a cluster."""
 
     def __init__(self, test, bootstrap, seed, guarantee):
         self.test, self.bootstrap = test, bootstrap
@@ -92,7 +92,7 @@ class Generated(unittest.TestCase):
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-"))
 
-    def check_scenarios(self, cluster, first):
+    def check_graphs(self, cluster, first):
         for number in range(first, first + (12 if IS_FULL else 1)):
             with self.subTest(WEIR_TEST_SEED=FIRST_SEED, number=number):
                 Run(self, cluster.bootstrap, FIRST_SEED + 1000 * number, GUARANTEES[number % 2]).check()
@@ -100,8 +100,8 @@ class Generated(unittest.TestCase):
     def test_on_kafka(self):
         if reason := kafka.missing():
             self.skipTest(reason)
-        self.check_scenarios(self.enterContext(Cluster(self.folder)), 0)
+        self.check_graphs(self.enterContext(Cluster(self.folder)), 0)
 
     def test_on_a_weir_cluster(self):
         nodes = Nodes(self.folder, BIN / "weir", settings={"group.min.session.timeout.ms": 500})
-        self.check_scenarios(self.enterContext(nodes), 1)
+        self.check_graphs(self.enterContext(nodes), 1)

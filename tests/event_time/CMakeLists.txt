@@ -14,7 +14,7 @@ weir_test_code(weir_event_time_graphs)
 if("operators" IN_LIST WEIR_TEST_PARTS)
   # Runs them with crashes, growth and deployments.
   weir_find_sources(run_sources deployment interrupted_backend graphs/checks graphs/growing_inputs graphs/reduction
-                    graphs/run graphs/service*)
+                    graphs/run graphs/service)
   add_library(weir_event_time_runs STATIC ${run_sources})
   target_link_libraries(weir_event_time_runs PUBLIC weir_event_time_graphs weir::testing weir::log)
   weir_test_code(weir_event_time_runs)

@@ -151,11 +151,16 @@ TEST(EqualResults, WhileJoinedInputsGrow) {
     return generate_input(
         {{}, {.op = join.op == Op::kLookup ? Op::kTableSource : Op::kSource}, join}, seed);
   };
-  check_cases(selected_seeds(6, 200), generate, [](graphs::Run& run) {
+  constexpr std::uint64_t kUsualSeeds = 6;
+  const std::vector<std::uint64_t> seeds = selected_seeds(kUsualSeeds, 200);
+  const Kinds events = check_cases(seeds, generate, [](graphs::Run& run) {
     keep_running(run);
     run.is_shared = run.seed % 5 != 0;
     run.growth = run.seed % 2 == 0 ? Growth::kOrdered : Growth::kByOtherTools;
   });
+  if (seeds.size() >= kUsualSeeds) {
+    EXPECT_THAT(events, ::testing::IsSupersetOf({"add partitions", "grow"}));
+  }
 }
 
 Graph two_stages(std::uint64_t seed) {
@@ -219,11 +224,12 @@ void check_lanes(By window_key, const char* ahead_bytes_max) {
     return generate_input({{}, {.op = Op::kLanes, .inputs = {0}}, window_of(1, window_key, 10)},
                           seed);
   };
-  check_cases(seeds, generate, [ahead_bytes_max](Run& run) {
+  const Kinds events = check_cases(seeds, generate, [ahead_bytes_max](Run& run) {
     keep_running(run);
     run.growth = Growth::kOrdered;
     run.settings["weir.repartition.ahead.max.bytes"] = ahead_bytes_max;
   });
+  EXPECT_TRUE(events.contains("grow"));
 }
 
 // The readers of the lanes wait for the stamp of an added partition, and its parent waits for them.

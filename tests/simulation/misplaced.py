@@ -23,6 +23,9 @@ def misplaced_keys(servers: Servers, topic: str) -> set[str]:
         return set()
     text = servers.weir("-o", "json", "consume", topic, "--isolation-level", "read_uncommitted")
     records = [json.loads(line) for line in text.split("\n")[:-1]]  # a value can contain U+0085
+    for record in records:
+        if isinstance(record["key"], dict):
+            record["key"] = bytes.fromhex(record["key"]["hex"]).decode(errors="surrogateescape")
     by_step = [
         [
             record["key"]

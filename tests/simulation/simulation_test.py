@@ -74,8 +74,8 @@ class Seeds(Case):
     def test_three_nodes_with_kills_repeat_their_trace(self) -> None:
         plans = (plan for seed in range(SEED, SEED + 1000) if (plan := generate(seed, "cluster")).has("kill"))
         for plan in share_of(itertools.islice(plans, 20 if FULL else 1)):
-            chain = dataclasses.replace(plan, pipeline=plan.seed)  # see "A seed repeats" in deployment_simulation.md
-            first, second = (outcome.report for outcome in simulate_all([chain, chain], JOBS))
+            fixed = dataclasses.replace(plan, pipeline=plan.seed)  # see "A seed repeats" in deployment_simulation.md
+            first, second = (outcome.report for outcome in simulate_all([fixed, fixed], JOBS))
             with self.subTest(seed=plan.seed):
                 self.assertGreater(first.switches, 10_000)
                 self.assertEqual((first.trace, first.switches), (second.trace, second.switches))

@@ -107,7 +107,8 @@ void Checker::expect_to_pass(const Graph& graph, const Run& run) {
 
 void Checker::expect_few_excuses() const {
   fmt::print("{} of {} runs differed after a warning: {}\n", excused_.size(), runs_, excused_);
-  EXPECT_LE(std::ssize(excused_), 3 + (runs_ / 20));
+  const auto most = given_range() != nullptr || is_one_seed() ? runs_ : runs_ / 3;
+  EXPECT_LE(std::ssize(excused_), std::min(3 + (runs_ / 20), most));
 }
 
 void Checker::expect_no_excuses() const {

@@ -41,7 +41,6 @@ class Service {
   using Fate = event_time::Deployment::Fate;
   using Entries = std::vector<std::string>;  // of weir.upgrade.accept
 
-  // service.cc
   event_time::Deployment::Options deployment_options();
   void note(const std::string& event, const std::string& detail = {});
   bool is_exactly_once() const;
@@ -58,7 +57,6 @@ class Service {
   Status end_instances(std::size_t remaining);
   void count_drops(const std::string& instance);
 
-  // service_changes.cc
   Status maybe_grow();
   Status await_growth();
   Status check_task_count();

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <stdexcept>
 #include <vector>
 
 namespace weir::test::simulation {
@@ -108,6 +109,9 @@ std::string judge(const graphs::Graph& graph, std::istream& lines) {
   }
   for (std::size_t index = 0; index < graph.nodes.size(); ++index) {
     const Node& node = graph.nodes[index];
+    if (outputs[index].certainty == graphs::Certainty::kNothing) {
+      throw std::logic_error(fmt::format("the reference cannot judge node {}", index));
+    }
     if (keeps_order(node, outputs[index]) &&
         histories(node, outputs[index].events) !=
             histories(node, topics[graphs::output_topic(index)])) {
