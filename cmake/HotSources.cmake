@@ -40,5 +40,8 @@ else()
   # The rest of what runs for each record, batch or commit of some program.
   list(APPEND weir_hot_sources
     "^runtime/(exec|io)/" "^log/format/protocol/requests" "^state/(serde|rocksdb|avro)/"
-    "^operators/(commit|session)/" "^apps/samples/nexmark/" "^apps/parquet/" "^apps/lib/input/(text|parquet)/")
+    "^operators/(commit|session)/" "^apps/samples/nexmark/" "^apps/parquet/" "^apps/lib/input/(text|parquet)/"
+    "^apps/lib/export/core/(cell_text|decoded_batch|delivery|field_converter)"
+    "^apps/lib/export/(files/([a-z_]+_encoder|member_columns)|postgres/(copy_cell|row_mapper|staging_table))"
+    "^apps/weir/(consume_|record_text)")
 endif()
