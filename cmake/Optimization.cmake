@@ -1,6 +1,6 @@
 # How much each source file is optimized when files are compiled in groups (docs/adr/0008).
 #
-#   hot    -O2                              The files of HotSources.cmake, which profiles show.
+#   hot    -O2; -O1 with WEIR_SANITIZE      The files of HotSources.cmake, which profiles show.
 #   cold   -Og; -O0 in the build type Local  All others.
 include(HotSources)
 
@@ -47,9 +47,12 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   endif()
 endif()
 
-if(weir_is_local AND NOT WEIR_SANITIZE)
+if(weir_is_local)
   set(weir_has_temperatures TRUE)
   set(weir_hot_options -O2)
+  if(WEIR_SANITIZE)
+    set(weir_hot_options -O1)
+  endif()
 elseif(weir_chooses_levels AND WEIR_GROUP_FILES)
   set(weir_has_temperatures TRUE)
   # -Og can share the precompiled header with -O2. Below -O2, g++'s warning is often wrong.
