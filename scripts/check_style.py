@@ -22,7 +22,7 @@ LARGE_CLASSES = {
     ("log/storage/segment/segment.h", "Segment"): 31,
     ("log/storage/wal/write_ahead_log.cc", "WriteAheadLog::Core"): 38,
     ("operators/app/app_core.h", "AppCore"): 40,
-    ("operators/task/task.h", "Task"): 39,
+    ("operators/task/task.h", "Task"): 38,
     ("runtime/lane/dispatcher.h", "Partition"): 38,
     ("runtime/lane/lane_shard.h", "LaneShard"): 31,
     ("runtime/lane/session_engine_impl.h", "SessionEngineImpl"): 46,

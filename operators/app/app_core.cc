@@ -3,6 +3,7 @@
 #include "operators/app/assignor.h"
 #include "operators/app/input_overlap.h"
 #include "operators/app/internal_topic_manager.h"
+#include "operators/commit/dead_letter_topic.h"
 #include "operators/commit/expired_offsets.h"
 #include "operators/commit/guarantee.h"
 #include "operators/instances/idle_pause.h"
@@ -22,6 +23,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 namespace weir::internal {
@@ -90,6 +92,20 @@ AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Enviro
           sub_topology.lanes.has_value() ? first_lanes_slot() + lanes_.size() - 1 : 0);
     }
   }
+}
+
+std::string AppCore::letter_topic() const {
+  return environment_.keeps_state ? task_letter_topic(options_) : options_.dead_letter_topic;
+}
+
+Status AppCore::create_letter_topic() {
+  std::vector<std::string> inputs;
+  for (const std::string& topic : std::views::keys(readers_)) {
+    if (is_input(topic)) {
+      inputs.push_back(topic);
+    }
+  }
+  return create_task_letter_topic(backend_.admin(), options_, inputs);
 }
 
 AppCore::~AppCore() = default;

@@ -98,6 +98,10 @@ class AppCore {
   bool is_input(const std::string& topic_on_log) const {
     return readers_.contains(topic_on_log) && !is_repartition(topic_on_log);
   }
+  // Where the tasks set records aside. Empty in a run that keeps nothing, unless a topic is named.
+  std::string letter_topic() const;
+  // Creates the default one. Errors: the log's.
+  Status create_letter_topic();
   // The number of families into which the application divides an input; 0 for another topic.
   std::int32_t families_of(const std::string& topic) const;
   // Null if no store depends on the partitioning of the topic.

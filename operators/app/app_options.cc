@@ -93,7 +93,9 @@ const std::array kProperties{
     Property<AppOptions>{.name = "errors.dead.letter.queue.topic.name",
                          .member = &AppOptions::dead_letter_topic,
                          .one_of = {},
-                         .doc = "Topic for dead-letter records; empty: none."},
+                         .doc =
+                             "An existing topic for dead-letter records; empty: "
+                             "`<application.id>-records.dlq`, which is created at its first use."},
     Property<AppOptions>{
         .name = "weir.memory.max.bytes",
         .member = &AppOptions::memory_max_bytes,

@@ -2,6 +2,7 @@
 
 #include "operators/app/input_families.h"
 #include "operators/app/lanes_setup.h"
+#include "operators/commit/dead_letter_topic.h"
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/migrate/earlier_instances.h"
 #include "operators/migrate/partial_aggregates.h"
@@ -236,12 +237,12 @@ Status InternalTopicManager::check_outputs(const KnownTopics& known) const {
   }
   for (const SubTopology& sub_topology : plan_.sub_topologies) {
     for (const std::string& topic : sub_topology.source_topics) {
-      if (topic_on_log(plan_, options_.application_id, topic) == options_.dead_letter_topic) {
+      if (topic_on_log(plan_, options_.application_id, topic) == task_letter_topic(options_)) {
         return Error(
             Errc::kInvalidConfig,
             fmt::format("errors.dead.letter.queue.topic.name {} is a topic that application "
                         "{} reads: it would read its own dead-letter records; choose another topic",
-                        options_.dead_letter_topic, options_.application_id));
+                        task_letter_topic(options_), options_.application_id));
       }
     }
     for (const std::string& topic : sub_topology.sink_topics) {

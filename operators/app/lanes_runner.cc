@@ -167,7 +167,8 @@ Status LanesRunner::open() {
                          .is_replay = lanes.lanes->is_replay,
                          .calls = calls_.of_group(group),
                          .trace = trace_of_lanes(core_.plan(), lanes)};
-  SessionHandlers handlers = lanes_handlers(lanes, dropped_, core_.plan().observer.get());
+  SessionHandlers handlers = lanes_handlers(
+      lanes, {dropped_, core_.plan().observer.get(), core_.environment().keeps_state});
   if (handlers.blocking) {
     handlers.blocking = [this, handle = std::move(handlers.blocking)](const SessionRecord& record,
                                                                       SessionContext& session) {

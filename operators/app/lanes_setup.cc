@@ -65,21 +65,29 @@ void set_batch_options(const LanesStage& stage, SessionOptions& options) {
   }
 }
 
-bool drop_if_null(const LanesStage& stage, const SessionRecord& attempt,
-                  std::atomic<std::uint64_t>& dropped) {
+// The outcome of a record with a null that the handler's types cannot hold.
+std::optional<Outcome> refuse_null(const LanesStage& stage, const SessionRecord& attempt,
+                                   const LanesReports& reports) {
   const RecordView& record = attempt.record;
-  const bool is_dropped = (record.key.is_null() && !stage.accepts_null_key) ||
-                          (record.value.is_null() && !stage.accepts_null_value);
-  if (is_dropped) {
-    if (dropped.fetch_add(1, std::memory_order_relaxed) == 0 && record.key.is_null() &&
-        !stage.accepts_null_key) {
-      WEIR_WARN(
-          "lanes drop records without a key, such as offset {} of {}; give them keys, or make the "
-          "key type a std::optional",
-          record.offset.value(), attempt.partition.to_string());
-    }
+  const bool lacks_key = record.key.is_null() && !stage.accepts_null_key;
+  if (!lacks_key && (!record.value.is_null() || stage.accepts_null_value)) {
+    return std::nullopt;
   }
-  return is_dropped;
+  if (reports.dropped.fetch_add(1, std::memory_order_relaxed) == 0 && lacks_key) {
+    WEIR_WARN(
+        "lanes drop records without a key, such as offset {} of {}; give them keys, or make the "
+        "key type a std::optional",
+        record.offset.value(), attempt.partition.to_string());
+  }
+  if (!lacks_key || !reports.sets_aside) {
+    return Outcome::ok();
+  }
+  if (reports.observer != nullptr) {
+    reports.observer->dropped(drop_reason_name(DropReason::kNullKey));
+  }
+  return Outcome::dead(Error(Errc::kInvalidRecord,
+                             "the record has no key; give it one, or make the key type of the "
+                             "lanes a std::optional"));
 }
 
 SessionRecord as_replayed(SessionRecord record) {
@@ -88,16 +96,15 @@ SessionRecord as_replayed(SessionRecord record) {
 }
 
 SessionTask run_lane_coroutine(const LanesStage& stage, const SessionRecord& record,
-                               AsyncSessionContext& session, std::atomic<std::uint64_t>& dropped,
-                               RunObserver* observer) {
-  if (drop_if_null(stage, record, dropped)) {
+                               AsyncSessionContext& session, LanesReports reports) {
+  if (std::optional<Outcome> refused = refuse_null(stage, record, reports)) {
     session.add_calls(-1);
-    co_return Outcome::ok();
+    co_return *std::move(refused);
   }
   const SessionRecord given = stage.is_replay ? as_replayed(record) : record;
   Outcome outcome = co_await stage.async_handler(given, session);
   co_return as_of_the_handler(std::move(outcome), stage.options.lanes.retry.on_exhausted, &record,
-                              observer);
+                              reports.observer);
 }
 
 }  // namespace
@@ -159,23 +166,22 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   return options;
 }
 
-SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped,
-                               RunObserver* observer) {
+SessionHandlers lanes_handlers(const PlanNode& lanes, const LanesReports& reports) {
   if (lanes.lanes->async_handler) {
-    return {.coroutine = [stage = lanes.lanes, &dropped, observer](const SessionRecord& record,
-                                                                   AsyncSessionContext& session) {
-      return run_lane_coroutine(*stage, record, session, dropped, observer);
+    return {.coroutine = [stage = lanes.lanes, reports](const SessionRecord& record,
+                                                        AsyncSessionContext& session) {
+      return run_lane_coroutine(*stage, record, session, reports);
     }};
   }
-  return {.blocking = [stage = lanes.lanes, &dropped, observer](const SessionRecord& record,
-                                                                SessionContext& session) {
-    if (drop_if_null(*stage, record, dropped)) {
+  return {.blocking = [stage = lanes.lanes, reports](const SessionRecord& record,
+                                                     SessionContext& session) {
+    if (std::optional<Outcome> refused = refuse_null(*stage, record, reports)) {
       session.add_calls(-1);
-      return Outcome::ok();
+      return *std::move(refused);
     }
     return as_of_the_handler(stage->is_replay ? stage->handler(as_replayed(record), session)
                                               : stage->handler(record, session),
-                             stage->options.lanes.retry.on_exhausted, &record, observer);
+                             stage->options.lanes.retry.on_exhausted, &record, reports.observer);
   }};
 }
 

@@ -18,9 +18,13 @@ namespace weir::internal {
 // sub_topology.lanes.
 SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_topology,
                                       const AppOptions& app);
-// `dropped` counts nulls where the type has none, and outlives the handler. So does `observer`.
-SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped,
-                               RunObserver* observer = nullptr);
+// Who learns of a record with a null where the type has none. They outlive the handler.
+struct LanesReports {
+  std::atomic<std::uint64_t>& dropped;
+  RunObserver* observer = nullptr;
+  bool sets_aside = false;  // a record without a key goes to the dead-letter topic
+};
+SessionHandlers lanes_handlers(const PlanNode& lanes, const LanesReports& reports);
 // Makes the state of all lanes available to queries under their names.
 void declare_lanes_state(const Plan& plan, StoreRegistry& registry);
 

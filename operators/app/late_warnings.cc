@@ -25,7 +25,7 @@ std::string late_warning(const LateSummary& late) {
       return of_store("late records may have missed their join partners; raise the grace period",
                       "grace_ms");
     case LateKind::kDistinct:
-      return of_store("late records passed distinct unchecked; raise its period", "period_ms");
+      return of_store("late records were dropped by distinct; raise its period", "period_ms");
     case LateKind::kSuppress:
       return of_store("late updates followed the final result of a window; raise the grace period",
                       "grace_ms");

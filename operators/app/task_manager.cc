@@ -54,8 +54,11 @@ Status TaskManager::create(const TaskSpec& spec, Committer& sink) {
                             .group = options.application_id},
                   .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
                   .warnings = &core_.task_warnings(),
-                  .fatal_letters = fatal_letters_.get(),
+                  .letters = {.topic = core_.letter_topic(), .fatal_sink = fatal_letters_.get()},
                   .factories = core_.recorded_factories()};
+  if (options.dead_letter_topic.empty()) {
+    parts.letters.create_topic = [this] { return core_.create_letter_topic(); };
+  }
   if (core_.environment().keeps_state) {
     parts.cache_pacer = [this, interval = std::chrono::milliseconds(parts.commit_interval_ms)](
                             const std::string& store) -> CachePacer& {

@@ -35,7 +35,7 @@ void TaskRedrives::add(Task& task, std::size_t fifo) {
   }
   const AppOptions& options = core_.options();
   const RedriveWatch::Options watched{redrive_topic_of(options.application_id, input.topic),
-                                      options.dead_letter_topic, options.manual_stepping};
+                                      core_.letter_topic(), options.manual_stepping};
   watches_.try_emplace(input.topic, core_.backend(), watched).first->second.note_new_inputs();
   remove(input);
   readers_.emplace(input, Reader{&task, fifo, {watched.topic, input.partition}});
@@ -77,7 +77,7 @@ Status TaskRedrives::start(Group& group, Reader& reader) {
 Status TaskRedrives::find_partitions(Group& group) {
   const MonotonicTime now = core_.now();
   const bool has_dropped = std::ranges::any_of(
-      readers_, [](const auto& entry) { return entry.second.task->context().dropped() > 0; });
+      readers_, [](const auto& entry) { return entry.second.task->has_dead_letters(); });
   for (auto& [topic, watch] : watches_) {
     if (has_dropped) {
       watch.note_dead_letter();

@@ -23,7 +23,7 @@ class TaskRedrives {
 
   // Whether an application's tasks read a redrive topic for this input.
   static bool is_read(const AppCore& core, const std::string& input) {
-    return !core.options().dead_letter_topic.empty() && !core.is_repartition(input);
+    return !core.letter_topic().empty() && !core.is_repartition(input);
   }
 
   // The task lives until the input is removed.

@@ -1,5 +1,7 @@
 #include "operators/commit/guarantee.h"
 
+#include "operators/commit/dead_letter_topic.h"
+
 #include <weir/runtime/memory_budget.h>
 
 #include <algorithm>
@@ -56,8 +58,8 @@ Committer::Options committer_options(const Plan& plan, const AppOptions& options
   }
   // Otherwise a crash could leave the dead letter of a record that then succeeds, and a redrive
   // would change the state twice.
-  if (!internal.empty() && !options.dead_letter_topic.empty()) {
-    internal.insert(options.dead_letter_topic);
+  if (!internal.empty()) {
+    internal.insert(task_letter_topic(options));
   }
   // Before version 2.10, librdkafka loses its partitions if a plain commit meets a rebalance.
   if (internal.empty() && !is_shared_log) {

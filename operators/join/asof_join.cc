@@ -67,6 +67,7 @@ class AsofJoin final : public HoldingOperator {
     }
     if (is_late(flow) && flow.record.timestamp <= joined_) {
       report_late(LateKind::kJoin, flow, spec_.periods.grace_ms);
+      set_aside(DropReason::kLate, flow);
     }
     const NullableBytes value = record.value == nullptr
                                     ? NullableBytes()

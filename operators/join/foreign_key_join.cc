@@ -49,7 +49,7 @@ class ForeignKeyEnd : public JoinOperator, public SourceEntry {
     subscribe(types, wiring.emitter(inputs[0]),
               [this, is_versioned](const ErasedRecord& change, const Flow& flow) {
                 return is_versioned && flow.is_out_of_order
-                           ? drop(DropReason::kLate, flow)
+                           ? skip(DropReason::kLate, flow)
                            : on_change(join_key_of(change, *key_, flow), change, flow);
               });
     wiring.set_source(inputs[1], *this);

@@ -32,7 +32,8 @@ class GlobalJoin final : public JoinOperator {
  private:
   Status process(const ErasedRecord& record, Flow& flow) {
     if (record.value == nullptr) {
-      return drop(DropReason::kNullValue, flow);
+      site_.pass_or_drop_tombstone(record.key, flow);
+      return {};
     }
     const bool is_left = spec_.output.kind == JoinKind::kLeft;
     const void* key = record.key == nullptr && spec_.table_key.needs_key

@@ -76,6 +76,14 @@ class JoinOperator : public Node {
     site_.drop(reason, flow);
     return {};
   }
+  // For a record that no result lacks.
+  Status skip(DropReason reason, const Flow& flow) {
+    site_.task.count_drop(reason, flow, site_.name);
+    return {};
+  }
+  void set_aside(DropReason reason, const Flow& flow) {
+    site_.task.set_aside(reason, flow, site_.name);
+  }
 
   NodeSite site_;
   NodeClock& clock_;

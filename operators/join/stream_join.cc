@@ -136,11 +136,13 @@ class WindowedJoin : public JoinOperator {
     WEIR_TRY_ASSIGN(const bool is_stored,
                     windows_[record.side].put(record.key.bytes, timestamp, value, timestamp));
     const Timestamp last_partner = std::max(timestamp, window_end(record.side, timestamp));
-    if (!is_stored || shift_time(last_partner, spec_.grace_ms) < time_) {
-      site_.task.late_records().add(
-          {LateKind::kJoin, spec_.window_stores[record.side], time_ - timestamp, spec_.grace_ms});
+    if (is_stored && shift_time(last_partner, spec_.grace_ms) >= time_) {
+      return {};
     }
+    site_.task.late_records().add(
+        {LateKind::kJoin, spec_.window_stores[record.side], time_ - timestamp, spec_.grace_ms});
     if (is_stored) {
+      set_aside(DropReason::kLate, flow);
       return {};
     }
     const Timestamp kept_until = shift_time(timestamp, spec_.retention_ms() - spec_.grace_ms - 1);

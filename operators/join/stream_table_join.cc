@@ -69,6 +69,12 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
 
   Status join(const JoinKey& key, const void* value, Flow& flow) {
     WEIR_TRY_ASSIGN(const TableRow row, table_->get(key, flow.record.timestamp, flow));
+    if (row.doubt == TableRow::Doubt::kFailed) {
+      return drop(DropReason::kFailedRow, flow);
+    }
+    if (row.doubt == TableRow::Doubt::kExpired) {
+      set_aside(DropReason::kLate, flow);
+    }
     if (row.value == nullptr) {
       site_.task.join_misses().add(1);
       if (unread_source_.has_value() && !host_.explain_join_miss(*unread_source_, flow)) {
@@ -84,7 +90,8 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
  private:
   Status receive(const ErasedRecord& record, Flow& flow) {
     if (record.value == nullptr) {
-      return drop(DropReason::kNullValue, flow);
+      site_.pass_or_drop_tombstone(record.key, flow);
+      return {};
     }
     if (record.key != nullptr) {
       return process(join_key_of(record, *key_, flow), record.value, flow);

@@ -43,8 +43,10 @@ class JoinedTableReader final : public TableReader {
     WEIR_TRY_ASSIGN(const TableRow left, sides_[0]->get(key, state::kLatestTime, flow));
     WEIR_TRY_ASSIGN(const TableRow right, sides_[1]->get(key, state::kLatestTime, flow));
     const void* value = join_rows(kind_, *joiner_, key, {left.value, right.value}, flow);
-    return value == nullptr ? TableRow()
-                            : TableRow{value, std::max(left.timestamp, right.timestamp)};
+    return TableRow{
+        .value = value,
+        .timestamp = value == nullptr ? kNoTimestamp : std::max(left.timestamp, right.timestamp),
+        .doubt = std::max(left.doubt, right.doubt)};
   }
 
  private:
@@ -71,7 +73,7 @@ class TableJoin final : public JoinOperator {
       bypass_caches(*slot.plan, table, wiring);
       subscribe(side == 0 ? spec.left : spec.right, wiring.emitter(table),
                 [this, side, is_versioned](const ErasedRecord& change, const Flow& flow) {
-                  return is_versioned && flow.is_out_of_order ? drop(DropReason::kLate, flow)
+                  return is_versioned && flow.is_out_of_order ? skip(DropReason::kLate, flow)
                                                               : process(side, change, flow);
                 });
     }

@@ -3,6 +3,7 @@
 #include "operators/plan/graph.h"
 #include "operators/task/store_lateness.h"
 
+#include <weir/operators/internal/failed_rows.h>
 #include <weir/runtime/endian.h>
 #include <weir/state/timed_store.h>
 #include <weir/state/versioned_store.h>
@@ -57,6 +58,7 @@ class StoredTableReader final : public TableReader {
       if constexpr (std::is_same_v<Store, state::VersionedByteStore>) {
         if (as_of < store_.history_start()) {
           task_.late_records().add(lateness_in(store_.rows(), LateKind::kLookup, as_of));
+          return TableRow{.doubt = TableRow::Doubt::kExpired};
         }
       }
       return TableRow();
@@ -91,13 +93,32 @@ class MappedTableReader final : public TableReader {
       row.value =
           function_->invoke(key.object, row.value, nullptr, result_flow(flow, key, row.timestamp));
     }
-    return row.value == nullptr ? TableRow() : row;
+    return row.value == nullptr ? TableRow{.doubt = row.doubt} : row;
   }
   state::KeyValueStore* hashed_store() override { return parent_->hashed_store(); }
 
  private:
   std::unique_ptr<TableReader> parent_;
   std::unique_ptr<ErasedFunction> function_;
+};
+
+class ChangeTableReader final : public TableReader {
+ public:
+  ChangeTableReader(std::unique_ptr<TableReader> rows, state::KeyValueStore& failed)
+      : rows_(std::move(rows)), failed_(failed) {}
+
+  Result<TableRow> get(const JoinKey& key, Timestamp as_of, const Flow& flow) override {
+    WEIR_TRY_ASSIGN(const state::NullableValue failure, failed_.peek(key.bytes));
+    WEIR_TRY_ASSIGN(TableRow row, rows_->get(key, as_of, flow));
+    row.doubt = failure.has_value() ? TableRow::Doubt::kFailed : row.doubt;
+    return row;
+  }
+  state::KeyValueStore* hashed_store() override { return rows_->hashed_store(); }
+  state::KeyValueStore* store_of_rows() override { return rows_->store_of_rows(); }
+
+ private:
+  std::unique_ptr<TableReader> rows_;
+  state::KeyValueStore& failed_;
 };
 
 std::unique_ptr<TableReader> open_stored_table(state::KeyValueStore& store, SerdeFactory value,
@@ -139,7 +160,13 @@ std::unique_ptr<TableReader> open_table_reader(const Plan& plan, NodeId table, S
                                                Wiring& wiring) {
   const PlanNode& node = plan.nodes[table];
   if (holds_rows(plan, node)) {
-    return open_stored_table(wiring.store(node.stores.front()).store(), value, wiring.task());
+    std::unique_ptr<TableReader> rows =
+        open_stored_table(wiring.store(node.stores.front()).store(), value, wiring.task());
+    if (!node.stores.back().ends_with(kFailedRowsSuffix)) {
+      return rows;
+    }
+    return std::make_unique<ChangeTableReader>(std::move(rows),
+                                               wiring.store(node.stores.back()).store());
   }
   if (node.op == Operator::kTableJoin) {
     return static_cast<const CombinedTable&>(*node.factory).open_reader(plan, table, wiring);

@@ -10,9 +10,17 @@
 namespace weir::internal {
 
 struct TableRow {
+  // Why the row may not be the one that was asked for.
+  enum class Doubt : std::uint8_t {
+    kNone,
+    kExpired,  // the time is before the history of a versioned table
+    kFailed,   // the latest change of a row of debezium_table() could not be read
+  };
+
   const void* value = nullptr;  // null if the key is absent
   Timestamp timestamp = kNoTimestamp;
   NullableBytes stored = {};  // what `value` was decoded from; null if it was computed
+  Doubt doubt = Doubt::kNone;
 };
 
 // Looks up the rows of a table. A table without a store is computed from its parents.

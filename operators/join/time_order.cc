@@ -34,10 +34,11 @@ class TimeOrder final : public HoldingOperator {
       return hold(record, flow);
     }
     report_late(LateKind::kOrder, flow, grace_ms_);
-    if (late_records_ != nullptr) {
-      outlet_->write(record, site_, *late_records_, flow);
+    if (late_records_ == nullptr) {
+      return drop(DropReason::kLate, flow);
     }
-    return drop(DropReason::kLate, flow);
+    outlet_->write(record, site_, *late_records_, flow);
+    return skip(DropReason::kLate, flow);
   }
 
   Status on_release(const ErasedRecord& record, Flow& flow) override {

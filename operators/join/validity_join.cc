@@ -99,6 +99,7 @@ class ValidityJoin final : public JoinOperator {
     if (time_ != nullptr && timestamp < horizon()) {
       site_.task.late_records().add(
           {LateKind::kJoin, store_name_, *time_ - timestamp, spec_.validity.grace_ms});
+      set_aside(DropReason::kLate, flow);
     }
     const JoinKey key = join_key_of(record, *key_, flow);
     WEIR_TRY(records_.select(key.bytes));
@@ -172,8 +173,8 @@ class ValidityJoin final : public JoinOperator {
 
   // Right records leave in their order of arrival, so only the first one needs a timer.
   Status keep(JoinSide side, const JoinKey& key, const void* value, Row row, const Flow& flow) {
-    if (row.end < horizon()) {
-      return drop(DropReason::kLate, flow);
+    if (row.end < horizon()) {  // receive() has set it aside
+      return skip(DropReason::kLate, flow);
     }
     row.value = values_[side]->write(value);
     WEIR_TRY(records_.push_back(side, row));

@@ -27,6 +27,10 @@ bool overlap(const WindowShape& windows) {
          (windows.kind == WindowKind::kHopping && windows.advance_ms < windows.size_ms);
 }
 
+bool has_deadline(const PlanNode& node) {
+  return node.traits.has_deadline;
+}
+
 class OperatorPlanner {
  public:
   OperatorPlanner(const Topology& topology, const AppOptions& options)
@@ -119,10 +123,15 @@ class OperatorPlanner {
     if (!has_only_counts_behind(*plan_, reader)) {
       return choices;
     }
-    if (pass(Pass::kOmittedValues, subject, "its reader only counts the records", [&] {
-          return options_.repartition_omits_values ? Obstacle()
-                                                   : "weir.repartition.omit.values is false";
-        })) {
+    if (pass(Pass::kOmittedValues, subject, "its reader only counts the records",
+             [&]() -> Obstacle {
+               if (reader.kind == NodeKind::kSource &&
+                   any_node(*plan_, reader.children, has_deadline)) {
+                 return "a late record is set aside with its value";
+               }
+               return options_.repartition_omits_values ? Obstacle()
+                                                        : "weir.repartition.omit.values is false";
+             })) {
       choices.values = RepartitionValues::kOmitted;
     }
     choices.combines_counts =

@@ -66,13 +66,14 @@ std::string_view header_of_task(const RecordView& record, std::string_view name)
 
 // A pipeline tries each record once.
 StoredDeadLetter parse_of_pipeline(const TopicPartition& partition, const RecordView& record) {
+  const std::string_view reason = header_of_task(record, kTaskLetterReason);
   return {.partition = partition,
           .record = record,
           .source = source_of(record, kPipelinePrefix),
           .source_offset = header(record, "offset", kPipelinePrefix),
           .event_id = header(record, kEventId, ""),
           .session = record.key,
-          .reason = dead_letter_reason_name(DeadLetterReason::kPermanent),
+          .reason = reason.empty() ? dead_letter_reason_name(DeadLetterReason::kPermanent) : reason,
           .attempts = "1",
           .error_class = header(record, "exception", kPipelinePrefix),
           .error_message = header(record, "message", kPipelinePrefix),
@@ -105,6 +106,12 @@ StoredDeadLetter parse(const TopicPartition& partition, const RecordView& record
 }
 
 }  // namespace
+
+Timestamp original_timestamp(const StoredDeadLetter& letter) {
+  return parse_integer<Timestamp>(
+             letter.is_from_pipeline ? header_of_task(letter.record, kLetterTimestamp) : "")
+      .value_or(letter.record.timestamp);
+}
 
 bool has_quarantine_ticket(const StoredDeadLetter& letter) {
   return !letter.is_from_pipeline && QuarantineTicket::read(letter.record.headers).has_value();

@@ -4,6 +4,7 @@
 #include "operators/session/redrive_sender.h"
 
 #include <weir/operators/dead_letters.h>
+#include <weir/operators/internal/flow.h>
 #include <weir/runtime/internal/history.h>
 
 #include <fmt/format.h>
@@ -103,6 +104,8 @@ class Redrive {
     // an offset, and may differ in nothing else.
     if (!letter.is_from_pipeline || is_of_export(letter)) {
       content.timestamp = kNoTimestamp;
+    } else {
+      content.timestamp = original_timestamp(letter);
     }
     const std::string id = fmt::format("{}/{}/{}/{}", letter.group, letter.source->to_string(),
                                        letter.source_offset, record_checksum(content));
@@ -119,13 +122,18 @@ class Redrive {
   static bool lacks_record(const StoredDeadLetter& letter) {
     return letter.is_from_pipeline && letter.record.key.is_null() && letter.record.value.is_null();
   }
+  // It would be late again, and count twice wherever it was in time.
+  static bool is_late(const StoredDeadLetter& letter) {
+    return letter.is_from_pipeline && letter.reason == drop_reason_name(DropReason::kLate);
+  }
   // The processor keeps the order of a quarantine, and any later copy releases it.
   static bool may_be_passed(const StoredDeadLetter& letter) {
     return has_quarantine_ticket(letter) &&
            (letter.reason == "quarantined" || !can_reach_session(letter));
   }
   void hold(const StoredDeadLetter& letter) {
-    if (!lacks_record(letter) && !may_be_passed(letter) && !letter.has_stopped_pipeline) {
+    if (!lacks_record(letter) && !may_be_passed(letter) && !letter.has_stopped_pipeline &&
+        !is_late(letter)) {
       held_sessions_.insert(session_of(letter));
     }
   }
@@ -138,6 +146,11 @@ class Redrive {
       return std::string(
           "it stopped its application, which reads it again from its input; if you have moved "
           "the offset past it, use --to-source");
+    }
+    if (is_late(letter)) {
+      return std::string(
+          "it was late, and would be late again; raise the grace period and reset the application, "
+          "or discard it");
     }
     if (!letter.source.has_value()) {
       return std::string(

@@ -7,6 +7,7 @@
 #include "operators/commit/state_topics.h"
 #include "operators/session/dead_letter_headers.h"
 #include "operators/session/dead_letter_reader.h"
+#include "operators/session/redrive_routes.h"
 
 #include <weir/runtime/internal/topic_adoption.h>
 
@@ -167,7 +168,7 @@ Status RedriveSender::send(const StoredDeadLetter& letter, const std::string& to
   const RecordRef record{
       .key = letter.record.key,
       .value = letter.is_value_omitted ? NullableBytes(ByteView("")) : letter.record.value,
-      .timestamp = letter.record.timestamp,
+      .timestamp = is_of_export(letter) ? letter.record.timestamp : original_timestamp(letter),
       .headers = headers.view()};
   if (target.sink != sink_.get() && !is_in_transaction_) {
     WEIR_TRY(target.sink->begin());

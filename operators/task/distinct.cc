@@ -43,8 +43,8 @@ void DistinctCore::flush_buffered(Timestamp /*stream_time*/, bool early) {
   }
 }
 
-bool DistinctCore::is_first(ByteView identity, Timestamp timestamp) {
-  Result<bool> is_new = remember(identity, timestamp);
+bool DistinctCore::is_first(ByteView identity, const Flow& flow) {
+  Result<bool> is_new = remember(identity, flow);
   if (!is_new.ok()) {
     fail(std::move(is_new).error());
     return false;
@@ -52,7 +52,8 @@ bool DistinctCore::is_first(ByteView identity, Timestamp timestamp) {
   return *is_new;
 }
 
-Result<bool> DistinctCore::remember(ByteView identity, Timestamp timestamp) {
+Result<bool> DistinctCore::remember(ByteView identity, const Flow& flow) {
+  const Timestamp timestamp = flow.record.timestamp;
   const Timestamp own = site_.task.future().is_future(timestamp) ? kNoTimestamp : timestamp;
   time_ = std::max(time_, clock_.admit(own));
   WEIR_TRY(delete_expired(kDistinctDeletesPerRecord));
@@ -61,15 +62,16 @@ Result<bool> DistinctCore::remember(ByteView identity, Timestamp timestamp) {
   if (seen.has_value() && seen->timestamp > expired) {
     return false;
   }
-  if (timestamp > expired) {
-    std::string value;
-    append_bytes(timestamp, value);
-    WEIR_TRY(store_.put(identity, ByteView(value), timestamp));
-    queue_->written(identity, timestamp);
-  } else {
+  if (timestamp <= expired) {
     site_.task.late_records().add(
         {LateKind::kDistinct, store_.options().name, time_ - timestamp, within_ms_});
+    site_.drop(DropReason::kLate, flow);
+    return false;
   }
+  std::string value;
+  append_bytes(timestamp, value);
+  WEIR_TRY(store_.put(identity, ByteView(value), timestamp));
+  queue_->written(identity, timestamp);
   return true;
 }
 

@@ -54,6 +54,8 @@ bool StoreBinding::check_write(const Result<bool>& accepted, Timestamp row_time)
 
 void StoreBinding::missed_history(Timestamp as_of) const {
   core_->site().task.late_records().add(lateness_in(*store_, LateKind::kLookup, as_of));
+  core_->site().task.set_aside(DropReason::kLate, core_->flow_for(kNoTimestamp, {}, {}),
+                               core_->site().name);
 }
 
 }  // namespace weir::internal

@@ -97,6 +97,23 @@ void Task::make_order() {
   }
 }
 
+Status Task::make_dead_letters() {
+  DeadLetterSink::Options options = parts_.letters;
+  options.sink = parts_.sink;
+  options.records_max = parts_.sink_records_max;
+  if (!options.topic.empty()) {
+    dead_letters_ = std::make_unique<DeadLetterSink>(options, context_);
+  }
+  context_.set_error_policies(parts_.errors, dead_letters_.get());
+  Status opened =
+      dead_letters_ == nullptr || options.create_topic ? Status() : dead_letters_->open();
+  if (!opened.ok()) {
+    return std::move(opened).error().with_context(fmt::format(
+        "dead-letter topic '{}' (create it before the application starts)", options.topic));
+  }
+  return {};
+}
+
 Status Task::build() {
   const Plan& plan = *parts_.plan;
   make_order();
@@ -113,14 +130,7 @@ Status Task::build() {
     sinks_.emplace(topic, std::move(sink));
   }
   dynamic_sinks_ = std::make_unique<DynamicSinks>(*parts_.sink, context_, parts_.sink_records_max);
-  if (const std::string& topic = parts_.errors.dead_letter_topic; !topic.empty()) {
-    // Not shared with an output of the same topic: a dead letter arises while that one is written.
-    WEIR_TRY_ASSIGN(dead_letters_, make_sink(*parts_.sink, topic));
-    if (parts_.fatal_letters != nullptr) {
-      WEIR_TRY_ASSIGN(fatal_letters_, make_sink(*parts_.fatal_letters, topic));
-    }
-  }
-  context_.set_error_policies(parts_.errors, dead_letters_.get(), fatal_letters_.get());
+  WEIR_TRY(make_dead_letters());
   for (state::KeyValueStore* store : parts_.stores) {
     caches_.push_back(std::make_unique<StoreCache>(*store, context_, *parts_.cache_budget));
   }
@@ -227,6 +237,7 @@ void Task::make_nodes() {
       }
     }
   }
+  builder.route_tombstones();
   pace_caches();
 }
 
@@ -435,6 +446,9 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   const Timestamp time_before = fifos_.stream_time();
   flow.record.stream_time = time_before;
   context_.begin_run();
+  if (dead_letters_ != nullptr) {
+    dead_letters_->begin_run();
+  }
   Reader& reader = readers_[run.partition];
   reader.is_unread = false;
   flow.passed_before = reader.passed.records;

@@ -4,6 +4,7 @@
 #include "operators/plan/plan.h"
 #include "operators/plan/time_plan.h"
 #include "operators/task/cut_gate.h"
+#include "operators/task/dead_letter_sink.h"
 #include "operators/task/idle_timer.h"
 #include "operators/task/node_clock.h"
 #include "operators/task/operator_counters.h"
@@ -65,8 +66,8 @@ struct TaskParts {
   // How far ahead of the clock the task's topics accept timestamps; nullopt if it has no use for time.
   std::optional<std::int64_t> ahead_max_ms = {};
   TaskWarnings* warnings = nullptr;  // null: none are logged
-  // Takes the dead letter of a record that stops the task, whose transaction is aborted. Null: `sink`.
-  RecordSink* fatal_letters = nullptr;
+  // The task sets its `sink` and `records_max`. Without a topic, records are only counted.
+  DeadLetterSink::Options letters = {};
   NodeFactories factories = {};  // they replace those of the plan
   // The pacer of a store. Empty: only memory limits the record caches.
   std::function<CachePacer&(const std::string& store)> cache_pacer = {};
@@ -213,6 +214,7 @@ class Task final : private ProcessorHost {
   bool repeats_punctuation() const { return !stream_punctuations_.empty() && event_time() >= 0; }
   // A processor or a full store needs a commit.
   bool wants_commit() const;
+  bool has_dead_letters() const { return dead_letters_ != nullptr && dead_letters_->has_written(); }
   // A release needs another commit. After each commit, call continue_release() while this is true;
   // the task does nothing else until then.
   bool continues_release() const;
@@ -317,6 +319,7 @@ class Task final : private ProcessorHost {
   Status build();
   Result<std::unique_ptr<SinkBuffer>> make_sink(RecordSink& sink, const std::string& topic_on_log);
   void make_order();
+  Status make_dead_letters();
   void make_nodes();
   void pace_caches();
   void start_timer();
@@ -415,8 +418,7 @@ class Task final : private ProcessorHost {
   std::vector<Source> sources_;
   std::map<std::string, std::unique_ptr<SinkBuffer>, std::less<>> sinks_;  // by the plan's names
   std::unique_ptr<DynamicSinks> dynamic_sinks_;
-  std::unique_ptr<SinkBuffer> dead_letters_;   // null without a topic for them
-  std::unique_ptr<SinkBuffer> fatal_letters_;  // null without TaskParts::fatal_letters
+  std::unique_ptr<DeadLetterSink> dead_letters_;  // null without a topic for them
   std::string task_id_;
   SerdeRetry retry_;
   PunctuationQueue stream_punctuations_;

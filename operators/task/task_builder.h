@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/plan/tombstone_routes.h"
 #include "operators/task/task.h"
 
 #include <weir/runtime/assert.h>
@@ -77,6 +78,18 @@ class Task::Builder final : public Wiring, public TaskWiring {
     const bool has_topic = planned.kind == NodeKind::kSink && !planned.topics.empty();
     task_.counters_.add(id, made, emitters_[id],
                         has_topic ? task_.sinks_.at(planned.topics.front()).get() : nullptr);
+  }
+
+  // Call after all nodes were made.
+  void route_tombstones() {
+    const Plan& plan = *task_.parts_.plan;
+    for (const NodeId id : plan.sub_topologies[task_.parts_.id.sub_topology].nodes) {
+      for (const NodeId receiver : tombstone_receivers(plan, id)) {
+        if (Node* const made = node(receiver)) {
+          task_.context_.add_tombstone_route(plan.nodes[id].name, *made);
+        }
+      }
+    }
   }
 
   // Call before node `id` is made, which borrows the result.

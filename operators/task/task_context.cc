@@ -1,3 +1,5 @@
+#include "operators/plan/plan.h"
+#include "operators/task/dead_letter_sink.h"
 #include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/flow.h>
@@ -61,12 +63,50 @@ DropReason reason_of(ErrorStage stage) {
   return DropReason::kProduction;
 }
 
+// It has nothing of the record, so that `weir dlq` and the console can group by it.
+std::string set_aside_message(DropReason reason, const Plan* plan, std::string_view name) {
+  if (plan != nullptr) {
+    const auto node = std::ranges::find(plan->nodes, name, &PlanNode::name);
+    name = node != plan->nodes.end() && !node->stores.empty() ? node->stores.front() : name;
+  }
+  switch (reason) {
+    case DropReason::kLate:
+      return fmt::format(
+          "the record came after the grace period or retention of '{}'; raise that, and reset the "
+          "application to process its input again",
+          name);
+    case DropReason::kNullValue:
+      return fmt::format(
+          "the record is a tombstone, and '{}' needs a value; declare the topic's values as "
+          "std::optional, and filter or handle the tombstones",
+          name);
+    case DropReason::kFailedRow:
+      return fmt::format(
+          "join '{}' has looked up a row whose latest change could not be read; correct the row, "
+          "and redrive the record",
+          name);
+    default:
+      return fmt::format(
+          "the record has no key at '{}'; give it one, or filter such records before that operator",
+          name);
+  }
+}
+
+// A tombstone that the program has made itself holds nothing that could be lost.
+bool is_tombstone_of_input(const Plan* plan, const Flow& flow) {
+  const auto is_read = [&](const RepartitionTopic& topic) {
+    return flow.record.topic.ends_with(topic.name);
+  };
+  return flow.source != nullptr && flow.source->value.is_null() &&
+         (plan == nullptr || std::ranges::none_of(plan->repartition_topics, is_read));
+}
+
 }  // namespace
 
 std::string_view drop_reason_name(DropReason reason) {
   static constexpr std::array<std::string_view, kDropReasons> kNames{
-      "null_key", "null_value",      "invalid_timestamp", "future_timestamp",
-      "late",     "deserialization", "processing",        "production"};
+      "null_key",   "null_value",      "invalid_timestamp", "future_timestamp", "late",
+      "failed_row", "deserialization", "processing",        "production"};
   return kNames.at(static_cast<std::size_t>(reason));
 }
 
@@ -141,33 +181,68 @@ void TaskContext::fail(Error error, FailureKind kind) {
 }
 
 void TaskContext::drop(DropReason reason, const Flow& flow, std::string_view name) {
+  count_drop(reason, flow, name);
+  set_aside(reason, flow, name);
+}
+
+void TaskContext::count_drop(DropReason reason, const Flow& flow, std::string_view name) {
   auto of_operator = std::ranges::find(operator_drops_, name, &OperatorDrops::name);
   if (of_operator == operator_drops_.end()) {
     of_operator = operator_drops_.insert(of_operator, {name});
   }
   ++of_operator->records.at(static_cast<std::size_t>(reason));
   dropped_.add(1);
-  if (place_.plan != nullptr && place_.plan->observer != nullptr) {
-    place_.plan->observer->dropped(drop_reason_name(reason));
-  }
+  dropped_by_reason_.at(static_cast<std::size_t>(reason)).add(1);
   if (TaskTrace* const trace = trace_of(*this)) {
     trace->dropped(reason, flow, name);
   }
-  Counter& of_reason = dropped_by_reason_.at(static_cast<std::size_t>(reason));
-  of_reason.add(1);
-  if (of_reason.value() == 1) {
-    WEIR_WARN(
-        "record dropped reason={} topic={} partition={} offset={} (the first of its kind; "
-        "later ones are only counted)",
-        drop_reason_name(reason), renamed_topic(place_.plan, flow.record.topic),
-        flow.record.partition.value(), flow.record.offset.value());
+}
+
+void TaskContext::set_aside(DropReason reason, const Flow& flow, std::string_view name) {
+  // The setting that skips an invalid timestamp does so before the task has the record.
+  const bool is_kept =
+      dead_letters_ != nullptr && reason != DropReason::kInvalidTimestamp &&
+      (reason != DropReason::kNullValue || is_tombstone_of_input(place_.plan, flow));
+  if (is_kept) {
+    dead_letters_->write({.exception = drop_reason_name(reason),
+                          .message = set_aside_message(reason, place_.plan, name),
+                          .reason = drop_reason_name(reason)},
+                         flow);
   }
+  report_loss(reason, flow, is_kept);
+}
+
+void TaskContext::report_loss(DropReason reason, const Flow& flow, bool is_kept) {
+  if (place_.plan != nullptr && place_.plan->observer != nullptr) {
+    place_.plan->observer->dropped(drop_reason_name(reason));
+  }
+  if (!std::exchange(has_warned_.at(static_cast<std::size_t>(reason)), true)) {
+    WEIR_WARN(
+        "record dropped reason={} topic={} partition={} offset={} (the first of its kind; {})",
+        drop_reason_name(reason), renamed_topic(place_.plan, flow.record.topic),
+        flow.record.partition.value(), flow.record.offset.value(),
+        is_kept ? "all are set aside in topic " + dead_letters_->topic()
+                : "later ones are only counted");
+  }
+}
+
+bool TaskContext::pass_tombstone(std::string_view name, const void* key, Flow& flow) {
+  bool is_used = false;
+  for (const auto& [from, receiver] : tombstone_routes_) {
+    is_used = (from == name && receiver->receive_tombstone(key, flow)) || is_used;
+  }
+  return is_used;
 }
 
 void TaskContext::divert(DropReason reason, const Error& cause, const Flow& flow,
                          std::string_view name) {
   write_dead_letter(ErrorResponse::kContinue, cause, flow, errc_name(cause.code()));
-  drop(reason, flow, name);
+  count_drop(reason, flow, name);
+  report_loss(reason, flow, dead_letters_ != nullptr);
+}
+
+bool TaskContext::writes_dead_letters_to(const SinkBuffer& buffer) const {
+  return dead_letters_ != nullptr && dead_letters_->owns(buffer);
 }
 
 ErrorResponse TaskContext::response(ErrorStage stage) const {
@@ -222,53 +297,17 @@ void TaskContext::follow_policy(ErrorStage stage, Error error, const Flow& flow,
     WEIR_WARN("record skipped stage={} error=\"{}\"", drop_reason_name(reason),
               plain_error_text(error));
   }
-  drop(reason, flow, name);
+  count_drop(reason, flow, name);
+  report_loss(reason, flow, dead_letters_ != nullptr);
 }
 
 void TaskContext::write_dead_letter(ErrorResponse then, const Error& error, const Flow& flow,
                                     std::string_view exception) {
-  if (dead_letters_ == nullptr) {
-    return;
-  }
-  const bool has_record = flow.source != nullptr;
-  Headers headers(has_record ? flow.source->headers : HeadersView());
-  headers.add("__streams.errors.exception", exception);
-  headers.add("__streams.errors.message", ByteView(error.message()));
-  headers.add("__streams.errors.stacktrace",
-              ByteView(fmt::format("{}: {}", exception, error.message())));
-  headers.add("__streams.errors.topic",
-              flow.record.topic.empty()
-                  ? NullableBytes()
-                  : NullableBytes(renamed_topic(place_.plan, flow.record.topic)));
-  headers.add("__streams.errors.partition",
-              ByteView(std::to_string(flow.record.partition.value())));
-  headers.add("__streams.errors.offset", ByteView(std::to_string(flow.record.offset.value())));
-  const bool is_fatal = then == ErrorResponse::kFail;
-  if (!place_.group.empty()) {
-    headers.add(kTaskLetterGroup, place_.group);
-    if (is_fatal) {
-      headers.add(kTaskLetterStopped, ByteView("true"));
-    }
-  }
-
-  SinkBuffer& letters = is_fatal ? *fatal_letters_ : *dead_letters_;
-  std::string& out = letters.bytes();
-  SinkMark mark{.begin = out.size()};
-  if (has_record) {
-    out.append(flow.source->key.view_or_empty());
-    mark.key_end = out.size();
-    out.append(flow.source->value.view_or_empty());
-    mark.key_is_null = flow.source->key.is_null();
-    mark.value_is_null = flow.source->value.is_null();
-  } else {
-    mark.key_end = out.size();
-    mark.key_is_null = true;
-    mark.value_is_null = true;
-  }
-  letters.add(mark, has_record ? flow.source->timestamp : flow.record.timestamp, headers.view(),
-              flow);
-  if (is_fatal) {
-    letters.flush();  // nothing else will: the task stops here
+  if (dead_letters_ != nullptr) {
+    dead_letters_->write({.exception = exception,
+                          .message = error.message(),
+                          .stops_task = then == ErrorResponse::kFail},
+                         flow);
   }
 }
 

@@ -44,9 +44,10 @@ LanesTestStage::LanesTestStage(const internal::Plan& plan, std::size_t sub_topol
   for (const std::string& topic : options.outputs) {
     WEIR_ASSERT(log_.admin().create_topic({topic, 1, {}}).ok());
   }
-  Result<std::unique_ptr<SessionProcessor>> opened = internal::open_sessions(
-      log_, clock, std::move(options), internal::lanes_handlers(plan.nodes[*part.lanes], dropped_),
-      {.application_id = application_id});
+  Result<std::unique_ptr<SessionProcessor>> opened =
+      internal::open_sessions(log_, clock, std::move(options),
+                              internal::lanes_handlers(plan.nodes[*part.lanes], {dropped_}),
+                              {.application_id = application_id});
   if (!opened.ok()) {
     WEIR_ERROR("topology cannot be tested error={}", opened.error().to_string());
   }

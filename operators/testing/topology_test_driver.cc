@@ -200,6 +200,7 @@ std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32
                             .errors = options.errors,
                             .stores = {},
                             .sink_records_max = 1};  // the order over all topics stays visible
+  parts.letters.topic = options.errors.dead_letter_topic;
   parts.global_stores = global_stores;
   parts.serdes = &serdes;
   parts.idle_advance_ms = options.idle_advance_ms;

@@ -104,6 +104,12 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
   is_late_ = false;
   bool is_on_time = true;
   site_.guard(flow, [&] { is_on_time = aggregate(key, flow); });
+  // late_to() takes only a record that has missed all its windows.
+  if (is_late_ && (is_on_time || !options_.late_topic.has_value())) [[unlikely]] {
+    for (std::int64_t i = 0; i < weight(); ++i) {
+      site_.task.set_aside(DropReason::kLate, flow, site_.name);
+    }
+  }
   // One record may add many rows, so a full store cannot wait for the end of the run.
   if (rows().needs_early_commit()) [[unlikely]] {
     site_.task.set_awaits_commit(true);
@@ -120,7 +126,7 @@ Timestamp WindowAggregator::last_closed_at() const {
 
 void WindowAggregator::drop_late(Timestamp position, const Flow& flow) {
   for (std::int64_t i = 0; i < weight(); ++i) {
-    site_.drop(DropReason::kLate, flow);
+    site_.task.count_drop(DropReason::kLate, flow, site_.name);
   }
   if (std::exchange(is_late_, true)) {
     return;

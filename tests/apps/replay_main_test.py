@@ -167,6 +167,25 @@ class Replays(ShopCase):
         self.assertIn("dropped 1 record with reason late", self.stderr)
         self.lines("fixed", "--replay", "--allow-loss", "late")
 
+    def test_a_run_to_the_end_sets_late_records_aside_and_fails(self):
+        def sale(cents, at):
+            return json.dumps({"shop": "a", "cents": cents, "at": iso(at)}).encode() + b"\n"
+
+        self.weir("topic", "create", "sales")
+        self.weir("produce", "sales", stdin=sale(1, 0) + sale(2, 7200) + sale(4, 60))
+        self.run_program("fixed", "--until-end", code=1)
+        self.assertIn("set aside 1 record with reason late", self.stderr)
+        self.assertIn("--allow-loss late", self.stderr)
+        self.weir("produce", "sales", stdin=sale(8, 120))
+        self.run_program("fixed", "--finish", "--allow-loss", "late")
+        self.assertEqual([json.loads(line)["cents"] for line in self.lines("weir", "consume", "shop-records.dlq")],
+                         [4, 8])
+        self.assertEqual(len(self.lines("weir", "dlq", "list", "shop-records.dlq", "--reason", "late", "-o", "json")), 2)
+        status = subprocess.run(self.command("weir", "status"), capture_output=True, text=True, check=False)
+        self.assertIn("shop-records.dlq has 2 dead-letter records", status.stdout)
+        self.run_program("fixed", "--until-end")
+        self.assert_fails(2, "--until-end", program="fixed", arguments=("--allow-loss", "late"))
+
     def test_one_partition_in_disorder_has_the_results_of_the_service(self):
         rng = random.Random(SEED)
         rows = [{"room": f"room {rng.randrange(4)}", "celsius": rng.choice([85, rng.randrange(30)]),
@@ -176,6 +195,7 @@ class Replays(ShopCase):
             replayed = self.lines(program, "--replay", "--allow-loss", "late")
             self.assertIn("with reason late", self.stderr)
             self.run_program(program, "--application-id", program, "--topic", f"hourly-maxima={program}", "--finish",
+                             "--allow-loss", "late",
                              "--config", "production.exception.handler=continue")  # which keeps the repartition
             stored = [line.split("\t") for line in self.lines("weir", "consume", program, "--print-key")]
             self.assertEqual(replayed, sorted(f"{room}\t{start}\t{value}" for room, start, _, value in stored))

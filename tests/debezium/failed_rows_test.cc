@@ -2,6 +2,7 @@
 #include "tests/support/succeeds.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/dead_letters.h>
 #include <weir/operators/debezium.h>
 #include <weir/operators/internal/failed_rows.h>
 #include <weir/runtime/testing/manual_clock.h>
@@ -34,7 +35,7 @@ constexpr std::int64_t kDeleted = -1;
 
 class FailedRows : public ::testing::Test {
  protected:
-  enum class Reader { kTable, kExpiringTable, kUnnamedTable, kStream, kPlainTable };
+  enum class Reader { kTable, kExpiringTable, kUnnamedTable, kStream, kPlainTable, kLookup };
 
   FailedRows() { EXPECT_TRUE(log_.admin().create_topic({"in", 1, {}}).ok()); }
 
@@ -44,6 +45,13 @@ class FailedRows : public ::testing::Test {
       debezium_stream<Sale>(builder, "in").for_each([this](const Sale& sale) {
         seen_.push_back(sale.net());
       });
+    } else if (reader_ == Reader::kLookup) {
+      const auto nets = debezium_table(builder, "in", kSales).map_values(&Sale::net);
+      builder.from(Topic<std::string, std::string>{"lookups"})
+          .select_key([](const std::string& key) { return std::int32_t{std::stoi(key)}; })
+          .join(nets, [](const std::string& /*key*/, std::int64_t net) { return net; },
+                {.name = "j"})
+          .for_each([this](std::int64_t net) { seen_.push_back(net); });
     } else if (reader_ == Reader::kPlainTable) {  // the plan of release 0.5
       using Key = internal::ChangeKey<std::int32_t>;
       using Event = internal::ChangeEvent<Sale>;
@@ -86,13 +94,15 @@ class FailedRows : public ::testing::Test {
     return run();
   }
 
-  void write_event(const char* key, const std::string& event, HeadersView headers) {
+  void write_event(const char* key, const std::string& event, HeadersView headers,
+                   const std::string& topic = "in") {
     const auto sink = log_.make_sink({}).value();
     const RecordRef record{.key = key != nullptr ? NullableBytes(ByteView(key)) : NullableBytes(),
                            .value = ByteView(event),
                            .timestamp = clock_.now(),
                            .headers = headers};
-    EXPECT_TRUE(succeeds(sink->send(sink->open_topic("in")->handle, PartitionId(0), {&record, 1})));
+    EXPECT_TRUE(
+        succeeds(sink->send(sink->open_topic(topic)->handle, PartitionId(0), {&record, 1})));
     EXPECT_TRUE(succeeds(sink->flush().status()));
   }
 
@@ -125,6 +135,27 @@ class FailedRows : public ::testing::Test {
   std::vector<std::int64_t> seen_;
   std::unique_ptr<App> app_;
 };
+
+TEST_F(FailedRows, GiveAJoinNoResultUntilItsRecordIsRedriven) {
+  reader_ = Reader::kLookup;
+  ASSERT_TRUE(log_.admin().create_topic({"lookups", 1, {}}).ok());
+  EXPECT_EQ(send("1", R"("amount":5)"), "");
+  EXPECT_NE(send("1", R"("amount":null)"), "");
+  write_event(nullptr, "1", {}, "lookups");
+  EXPECT_NE(run(), "");
+  EXPECT_THAT(seen_, ElementsAre());
+  EXPECT_EQ(send("1", R"("amount":7)"), "");
+  const auto expect_reason = [](const StoredDeadLetter& letter, std::string_view held) {
+    EXPECT_EQ(letter.reason, "failed_row");
+    EXPECT_EQ(held, "");
+  };
+  EXPECT_TRUE(
+      succeeds(redrive_dead_letters(
+                   log_, {.topic = "a-records.dlq", .filter = {}, .executes = true}, expect_reason)
+                   .status()));
+  EXPECT_EQ(run(), "");
+  EXPECT_THAT(seen_, ElementsAre(7));
+}
 
 TEST_F(FailedRows, LastUntilTheNextEventOfTheirKey) {
   const auto names_row = AllOf(HasSubstr("key 1 of topic in"), HasSubstr("'/amount'"));

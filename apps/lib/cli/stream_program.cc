@@ -7,6 +7,7 @@
 #include "apps/lib/cli/log_wait.h"
 #include "apps/lib/cli/output.h"
 #include "apps/lib/cli/progress.h"
+#include "apps/lib/cli/set_aside.h"
 #include "apps/lib/cli/status_server.h"
 #include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/cli/stored_report.h"
@@ -97,6 +98,10 @@ class Run {
   }
   bool drained_in_time() const { return in_time_; }
   bool refused_input() const { return feeder_ && feeder_->refused(); }
+  // A signal makes it no run to the end.
+  bool report_set_aside() const {
+    return set_aside_->report(program_.name, options_.allowed_losses) && !stop_;
+  }
   bool lost_input() const { return losses_.ranges > 0; }
 
  private:
@@ -148,6 +153,9 @@ class Run {
     const auto start_app = [&]() -> Status {
       WEIR_TRY(display_ ? display_->open(log_->backend(), application) : Status());
       WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
+      if (options_.until_end && topology.status().ok()) {
+        topology = internal::with_observer(topology, set_aside_);
+      }
       auto attempt = std::make_unique<App>(
           std::move(topology), app_options, backend,
           Environment{system_clock(), posix_file_system(), *executor, program_.before_commit});
@@ -440,6 +448,7 @@ class Run {
   bool has_announced_wait_ = false;
   std::unique_ptr<log::StoredLog> stored_;
   StoredLosses losses_;
+  const std::shared_ptr<SetAsideRecords> set_aside_ = std::make_shared<SetAsideRecords>();
   std::unique_ptr<LogHandle> log_;
   std::shared_ptr<SchemaRegistry> registry_;  // also for the jobs, which end after the application
   std::unique_ptr<Feeder> feeder_;
@@ -506,6 +515,12 @@ void add_application_options(CLI::App& app, StreamOptions& options) {
   app.add_option("--threads", options.threads, "Stream threads")->capture_default_str();
   app.add_flag("--until-end", options.until_end,
                "Exit once the current input is processed and committed");
+  app.add_option("--allow-loss", options.allowed_losses,
+                 "Exit with 0 although the results lack records or timers for this reason; "
+                 "repeatable")
+      ->check(one_of_values(
+          {"late", "null_key", "failed_row", "future_timestamp", "timers", "dead_letter"}))
+      ->type_name("REASON");
   add_http_option(app, options.http);
   add_console_options(app, options.console);
   app.add_option("--config", options.config,
@@ -530,7 +545,7 @@ int run_stream_program(StreamProgram program, const StreamOptions& options) {
     return report(name.c_str(), Error(error.code(), is_list ? escaped_lines(error.message())
                                                             : escaped(error.message())));
   }
-  if (run.refused_input()) {
+  if (run.report_set_aside() || run.refused_input()) {
     return kRuntimeFailure;
   }
   return run.lost_input() ? kDamage : kOk;

@@ -30,6 +30,7 @@ struct StreamOptions {
   std::int64_t threads = 1;
   std::string from_dir;  // of the input topic; empty: the data directory
   bool until_end = false;
+  std::vector<std::string> allowed_losses;  // by reason
   std::optional<std::size_t> top;
   std::string http;                       // [HOST:]PORT; empty: none
   std::vector<std::string> config;        // of the application, "k=v"

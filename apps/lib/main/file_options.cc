@@ -90,11 +90,15 @@ void check_printing_options(const CLI::App& app, const FileOptions& options) {
     }
   }
   for (const std::string name :
-       {"--allow-loss", "--from-time", "--to-time", "--print-store", "--why", "--readable"}) {
-    const bool suits_follow = name == "--readable" || (name == "--allow-loss" && !names_log(app));
-    if (!prints && is_given(app, name) && (options.follow.empty() || !suits_follow)) {
+       {"--from-time", "--to-time", "--print-store", "--why", "--readable"}) {
+    if (!prints && is_given(app, name) && (options.follow.empty() || name != "--readable")) {
       throw CLI::RequiresError(name, "--read or --replay");
     }
+  }
+  const bool has_end = prints || is_given(app, "--until-end") || is_given(app, "--finish") ||
+                       (!options.follow.empty() && !names_log(app));
+  if (!has_end && is_given(app, "--allow-loss")) {
+    throw CLI::RequiresError("--allow-loss", "--read, --replay, --until-end or --finish");
   }
 }
 
@@ -164,11 +168,6 @@ void add_file_options(CLI::App& app, FileOptions& options) {
       })
       ->needs(load)
       ->excludes("--as-written");
-  app.add_option("--allow-loss", options.allowed_losses,
-                 "Exit with 0 although --read or --replay lost records or timers for this reason; "
-                 "repeatable")
-      ->check(cli::one_of_values({"late", "null_key", "future_timestamp", "timers", "dead_letter"}))
-      ->type_name("late|null_key|future_timestamp|timers|dead_letter");
   app.add_flag("--readable", options.prints_readably,
                "Print times as ISO 8601 in the windows' zone, and members in their struct's order");
   app.get_option("--output-format")

@@ -29,13 +29,12 @@ struct HelpGroup {
 constexpr std::array<HelpGroup, 9> kHelpGroups{{
     {kOwnOptionsGroup, ""},
     {"What to run on (default: the data directory, until interrupted)",
-     "read load follow replay until-end finish explain"},
+     "read load follow replay until-end finish allow-loss explain"},
     {"Reading files",
      "key columns records input-format delimiter quote encoding decimal-mark null-marker "
      "date-format time-zone time-unit comment round decompression-mib as-written speed"},
     {"Results of --read and --replay",
-     "output-format readable csv-text from-time to-time why print-store compare allow-loss "
-     "run-lanes"},
+     "output-format readable csv-text from-time to-time why print-store compare run-lanes"},
     {"The log", "data bootstrap-server command-config from-dir topic partitions resync"},
     {"The application", "application-id threads config state-dir"},
     {"Monitoring", "http console"},

@@ -1,6 +1,7 @@
 #include "apps/lib/main/result_printer.h"
 
 #include "apps/lib/cli/exit_codes.h"
+#include "apps/lib/cli/set_aside.h"
 #include "apps/lib/input/byte_search.h"
 #include "apps/lib/input/text/escape.h"
 #include "apps/lib/main/program_end.h"
@@ -222,21 +223,18 @@ ResultPrinter::ResultPrinter(std::string program, const AppOptions& settings,
 // Empty if the program or its settings have asked for such records to be dropped.
 std::string_view ResultPrinter::remedy_for_loss(const std::string& reason) const {
   const bool reads_files = !files_.read.empty() || !files_.follow.empty();
-  if (reason == "late") {
-    return files_.keeps_order && files_.follow.empty()
-               ? "omit --as-written or raise the grace period"
-               : "raise the grace period";
+  if (reason == "late" && files_.keeps_order && files_.follow.empty()) {
+    return "omit --as-written or raise the grace period";
   }
   if (reason == "dead_letter") {
     return reads_files ? "correct the rows or the handler" : "correct the handler";
   }
-  if (reason == "null_key") {
-    return reads_files ? "pass --key MEMBER to give the records keys"
-                       : "give them keys in the program";
+  if (reason == "null_key" && reads_files) {
+    return "pass --key MEMBER or give the records keys in the program";
   }
   return reason == "future_timestamp" && settings_.timestamp_after_max_ms < 0
              ? "check their times, or raise weir.timestamp.after.max.ms"
-             : "";
+             : cli::remedy_for_set_aside(reason);
 }
 
 Result<bool> ResultPrinter::report_losses(RunLosses& losses, bool accepts_all) const {

@@ -239,6 +239,7 @@ int run_parsed(int argc, char** argv, const Topology& given, cli::StreamProgram 
     return cli::report(program.name.c_str(), confirmed.error());
   }
   line.names_log = names_log(app);
+  line.files.allowed_losses = options.allowed_losses;
   parts.registry->configure(options.config, program.defaults.schema_registry);
   const Result<Topology> topology = rename_topics(given, program.defaults, line, parts.jobs);
   if (!topology.ok()) {

@@ -300,10 +300,13 @@ const char* drop_advice(const std::string& reason) {
   if (reason == "late") {
     return "Raise the grace period, or look for a record whose timestamp is in the future.";
   }
+  if (reason == "failed_row") {
+    return "Correct the rows that could not be read, and then redrive these records.";
+  }
   if (reason == "null_key" || reason == "null_value" || reason == "null_record") {
     return "Give these records a key and a value, or filter them out on purpose.";
   }
-  return "The application's log has the first error. A dead-letter topic keeps such records.";
+  return "The application's log has the first error. Its dead-letter topic keeps such records.";
 }
 
 void find_drops(const ApplicationStatus& status, std::vector<Finding>& findings) {

@@ -58,7 +58,8 @@ std::optional<Finding> dead_letter_finding(const DeadLetterTopic& topic) {
                             topic.failure.ok() ? "" : "at least ", pending,
                             pending == 1 ? "record that has" : "records that have"),
         .advice = fmt::format("Look at the errors with `weir dlq list {0}`, fix their cause, "
-                              "and then run `weir dlq redrive {0} --execute`.",
+                              "and then run `weir dlq redrive {0} --execute`, or give them up "
+                              "with `weir dlq discard`.",
                               topic.topic),
         .target = target};
   }

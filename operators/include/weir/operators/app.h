@@ -75,7 +75,8 @@ struct AppOptions {
   std::string production_exception_handler = "fail";
   /// `default.timestamp.extractor`: what happens to a record with a negative timestamp.
   std::string timestamp_extractor = "FailOnInvalidTimestamp";
-  /// `errors.dead.letter.queue.topic.name`: the topic for rejected records. It must exist.
+  /// `errors.dead.letter.queue.topic.name`: the topic for records that are set aside, which must
+  /// exist. Empty means `<application.id>-records.dlq`, which is created at its first use.
   std::string dead_letter_topic;
   /// `weir.store.mode`: `hot`, `direct` or `memory`.
   std::string store_mode = "hot";

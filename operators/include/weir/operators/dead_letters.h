@@ -24,7 +24,7 @@ struct StoredDeadLetter {
   std::string_view source_offset;        ///< Its offset in the source, as text.
   std::string_view event_id;             ///< Its event id, which a redrive keeps.
   NullableBytes session;                 ///< Its session, or the key if no header names one.
-  std::string_view reason;               ///< Why it was given up, such as `permanent`.
+  std::string_view reason;               ///< Why it was given up, such as `permanent` or `late`.
   std::string_view attempts;             ///< The number of attempts, as text.
   std::string_view error_class;          ///< The error's code or exception type.
   std::string_view error_message;        ///< The error's message.

@@ -23,8 +23,7 @@ enum class InvalidTimestamp : std::uint8_t {
   kUsePartitionTime,
 };
 
-/// The error handling of an application. As in Kafka Streams, by default every error stops it and
-/// there is no dead-letter topic.
+/// The error handling of an application. As in Kafka Streams, by default every error stops it.
 struct ErrorPolicies {
   /// Applies to a key or value that cannot be deserialized as the topic's type.
   ErrorResponse deserialization = ErrorResponse::kFail;
@@ -35,10 +34,11 @@ struct ErrorPolicies {
   ErrorResponse production = ErrorResponse::kFail;
   /// `default.timestamp.extractor`. It applies to the topics that other programs write.
   InvalidTimestamp invalid_timestamp = InvalidTimestamp::kFail;
-  /// `errors.dead.letter.queue.topic.name`; empty disables the dead-letter topic.
+  /// `errors.dead.letter.queue.topic.name`. If it is empty, an application uses
+  /// `<application.id>-records.dlq`, and the test driver only counts.
   ///
-  /// With either response, the failed record is written there as it was read, with its timestamp
-  /// and headers. These headers are appended (KIP-1034):
+  /// A record that has failed, is late or lacks a key is written there as it was read, with its
+  /// headers. These headers are appended (KIP-1034):
   ///
   /// - `__streams.errors.exception`: the exception that was thrown, or Weir's error code.
   /// - `__streams.errors.message`: its message.

@@ -26,13 +26,13 @@ class DistinctCore : public Node {
   void flush_buffered(Timestamp stream_time, bool early) override;
 
  protected:
-  // Whether the record is to be forwarded.
-  bool is_first(ByteView identity, Timestamp timestamp);
+  // Whether the record is to be forwarded. One that is too late to tell is set aside.
+  bool is_first(ByteView identity, const Flow& flow);
 
   NodeSite site_;
 
  private:
-  Result<bool> remember(ByteView identity, Timestamp timestamp);
+  Result<bool> remember(ByteView identity, const Flow& flow);
   Status delete_expired(std::size_t rows_max);
   void fail(Error error);
 
@@ -65,8 +65,7 @@ class DistinctNode final : public DistinctCore, public Receiver<K, V> {
 
   void receive(const K* key, const V& value, Flow& flow) override {
     site_.guard(flow, [&] {
-      if (is_null_key(key) || !identify(*key, value, flow) ||
-          is_first(identity_, flow.record.timestamp)) {
+      if (is_null_key(key) || !identify(*key, value, flow) || is_first(identity_, flow)) {
         emitter_.forward(key, value, flow);
       }
     });

@@ -32,9 +32,11 @@ class KeyValueStore;
 
 namespace weir::internal {
 
+class DeadLetterSink;
 class DynamicSinks;
 class InputFractions;
 class KeySamples;
+class Node;
 class ProcessorHost;
 class SinkBuffer;
 class StoreCache;
@@ -72,7 +74,8 @@ enum class DropReason : std::uint8_t {
   kNullValue,  // a null value where the type has no null
   kInvalidTimestamp,
   kFutureTimestamp,
-  kLate,  // after the grace period
+  kLate,       // after the grace period
+  kFailedRow,  // its join has looked up a row of debezium_table() that is outdated
   // Skipped by ErrorResponse::kContinue.
   kDeserialization,
   kProcessing,
@@ -126,9 +129,11 @@ struct TaskPlace {
 std::string_view renamed_topic(const Plan* plan, std::string_view name);
 std::string_view topic_in_program(const Plan* plan, std::string_view topic);
 
-// The last headers of a task's dead-letter record. The second is present if the task stopped.
+// The last headers of a task's dead-letter record (docs/reference/dead_letters.md).
+inline constexpr std::string_view kTaskLetterReason = "__weir.dlq.reason";
 inline constexpr std::string_view kTaskLetterGroup = "__weir.dlq.group";
 inline constexpr std::string_view kTaskLetterStopped = "__weir.dlq.stopped";
+inline constexpr std::string_view kLetterTimestamp = "__weir.dlq.timestamp";
 
 // What a task's nodes share: the first error, error policies, counters.
 class TaskContext {
@@ -190,10 +195,21 @@ class TaskContext {
   void set_place(const TaskPlace& place) { place_ = place; }
   const TaskPlace& place() const { return place_; }
 
-  // Counts a record that operator `name` could not take; warns about the first of each reason.
-  // Here and below, `name` outlives the task.
+  // Counts a record that operator `name` could not take, and sets it aside. Here and below, `name`
+  // outlives the task.
   void drop(DropReason reason, const Flow& flow, std::string_view name = {});
-  // The same, and writes the record to the dead-letter topic if there is one.
+  // Only counts it, as Kafka Streams does: nothing is lost, or set_aside() follows.
+  void count_drop(DropReason reason, const Flow& flow, std::string_view name);
+  // A result lacks the record. Writes it to the dead-letter topic, tells the run's observer, and
+  // warns about the first of each reason.
+  void set_aside(DropReason reason, const Flow& flow, std::string_view name);
+  // Passes a tombstone from operator `name` to the tables that follow it; false if there are none.
+  // `key` points to a key that is not a std::optional.
+  bool pass_tombstone(std::string_view name, const void* key, Flow& flow);
+  void add_tombstone_route(std::string_view name, Node& receiver) {
+    tombstone_routes_.emplace_back(name, &receiver);
+  }
+  // Like drop(), with a cause of its own.
   void divert(DropReason reason, const Error& cause, const Flow& flow, std::string_view name);
   std::uint64_t dropped() const { return dropped_.value(); }
   const Counter& dropped_counter() const { return dropped_; }
@@ -233,21 +249,16 @@ class TaskContext {
   LateRecords& late_records() { return late_records_; }
   const LateRecords& late_records() const { return late_records_; }
 
-  // `dead_letters` is null without a dead-letter topic. `fatal_letters`, if given, takes the letter
-  // of a record that stops the task.
-  void set_error_policies(const ErrorPolicies& policies, SinkBuffer* dead_letters,
-                          SinkBuffer* fatal_letters = nullptr) {
+  // `dead_letters` is null without a dead-letter topic.
+  void set_error_policies(const ErrorPolicies& policies, DeadLetterSink* dead_letters) {
     policies_ = policies;
     dead_letters_ = dead_letters;
-    fatal_letters_ = fatal_letters != nullptr ? fatal_letters : dead_letters;
   }
   ErrorResponse response(ErrorStage stage) const;
-  bool writes_dead_letters_to(const SinkBuffer& buffer) const {
-    return &buffer == dead_letters_ || &buffer == fatal_letters_;
-  }
+  bool writes_dead_letters_to(const SinkBuffer& buffer) const;
   // Whether it matters which record of a batch the log refuses.
   bool asks_which_record_is_refused() const {
-    return dead_letters_ != nullptr ||
+    return !policies_.dead_letter_topic.empty() ||
            response(ErrorStage::kProduction) == ErrorResponse::kContinue;
   }
   // A record could not be read, processed or written. Writes the dead letter; then the record is
@@ -262,6 +273,7 @@ class TaskContext {
  private:
   void write_dead_letter(ErrorResponse then, const Error& error, const Flow& flow,
                          std::string_view exception);
+  void report_loss(DropReason reason, const Flow& flow, bool is_kept);
   void follow_policy(ErrorStage stage, Error error, const Flow& flow, std::string_view name);
 
   Counter dropped_;  // first: it fills a cache line
@@ -278,8 +290,9 @@ class TaskContext {
   SourceValue source_value_;
   TaskPlace place_;
   RepartitionValues repartition_values_ = RepartitionValues::kEncoded;
-  SinkBuffer* dead_letters_ = nullptr;
-  SinkBuffer* fatal_letters_ = nullptr;
+  DeadLetterSink* dead_letters_ = nullptr;
+  std::vector<std::pair<std::string_view, Node*>> tombstone_routes_;
+  std::array<bool, kDropReasons> has_warned_ = {};
   WorkTimer timer_;
   bool failed_ = false;
   bool blames_record_ = true;
@@ -315,6 +328,12 @@ struct NodeSite {
   std::string_view name;  // in describe()
 
   void drop(DropReason reason, const Flow& flow) const { task.drop(reason, flow, name); }
+  // For a null value that the node cannot forward. `key` is as for pass_tombstone(), or null.
+  void pass_or_drop_tombstone(const void* key, Flow& flow) const {
+    if (key == nullptr || !task.pass_tombstone(name, key, flow)) {
+      drop(DropReason::kNullValue, flow);
+    }
+  }
 
   // Runs `body`, which calls a user's function and forwards its results. False: the function threw
   // and the record is skipped from here on; what was forwarded before stays.
@@ -437,6 +456,9 @@ class Node {
   virtual void close() {}
   // Calls prepare_output() of a sink's serdes. Repeated after an outage.
   virtual Status prepare_output() { return {}; }
+
+  // Of a table or a sink: deletes the row of a key that is not a std::optional. False if it cannot.
+  virtual bool receive_tombstone(const void* /*key*/, Flow& /*flow*/) { return false; }
 
   // Event time has reached `time` without a record: the input is idle or has ended. The operator
   // raises its own time, unless that is higher already, and forwards what has become final.

@@ -58,6 +58,7 @@ class HandoverNode final : public EmittingNode<K, V>, public Receiver<K, V> {
 
   void receive(const K* key, const V& value, Flow& flow) override {
     if (is_null_key(key)) {
+      site_.task.set_aside(DropReason::kNullKey, flow, site_.name);
       return;
     }
     if (counts_ != nullptr && !is_null_key(&value)) {

@@ -68,6 +68,16 @@ bool decode_own(NullableBytes bytes, std::optional<T>& out, TaskContext& task, c
   return true;
 }
 
+// The key without its std::optional; null if there is none.
+template <class K>
+const PlainOf<K>* plain_key(const K* key) {
+  if constexpr (kIsOptional<K>) {
+    return is_null_key(key) ? nullptr : &**key;
+  } else {
+    return key;
+  }
+}
+
 // Drops (and counts) a record that has no key for a function that must have one.
 template <class F, class K, class V>
 bool lacks_key(const K* key, const NodeSite& site, const Flow& flow) {

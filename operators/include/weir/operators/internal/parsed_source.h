@@ -102,7 +102,7 @@ class ParsedSourceReader final : public SourceEntry {
     }
     const K* const key = has_key ? &key_.get() : nullptr;
     if (record.value.is_null()) {
-      site_.drop(DropReason::kNullValue, flow);
+      site_.pass_or_drop_tombstone(plain_key(key), flow);
     } else if (const SourceField<Result<V>>* const kept = parsed_.take(record.offset)) {
       forward(key, kept->get(), flow);
     } else {

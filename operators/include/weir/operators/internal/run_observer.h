@@ -11,14 +11,14 @@
 
 namespace weir::internal {
 
-// Learns as values what a run on files or a replay loses, and where it fails. A service has none.
+// Learns as values what a run with an end loses, and where it fails. A service has none.
 //
 // Threading: implementations are thread-safe.
 class RunObserver {
  public:
   virtual ~RunObserver() = default;
 
-  // Of a task or a global table. `reason` is as in the metrics.
+  // A result lacks a record. `reason` is as in the metrics.
   virtual void dropped(std::string_view reason) = 0;
   // Once for each late record that the operator with this store drops: the shortest grace period
   // that would have kept it.

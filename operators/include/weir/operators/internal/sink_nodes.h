@@ -64,6 +64,10 @@ void write_record(const NodeSite& site, SinkBuffer& buffer, const K* key, Flow& 
   }
 }
 
+inline bool write_no_value(std::string& /*out*/) {
+  return false;
+}
+
 template <class K, class V>
 void write_typed_record(const NodeSite& site, SinkBuffer& buffer, const K* key, const V& value,
                         Flow& flow) {
@@ -72,8 +76,8 @@ void write_typed_record(const NodeSite& site, SinkBuffer& buffer, const K* key, 
   });
 }
 
-// With `drop_null_keys` it is the filter of a repartition too: such records go without metric or
-// log (Kafka's repartition filter).
+// With `drop_null_keys` it is the filter of a repartition too. Such records are set aside, and as in
+// Kafka Streams, the metrics do not count them as dropped.
 template <class K, class V>
 class SinkNode final : public Node, public Receiver<K, V> {
  public:
@@ -88,6 +92,7 @@ class SinkNode final : public Node, public Receiver<K, V> {
   void receive(const K* key, const V& value, Flow& flow) override {
     if (drop_null_keys_ && is_null_key(key)) {
       ++filtered_;
+      site_.task.set_aside(DropReason::kNullKey, flow, site_.name);
       return;
     }
     WrittenObject object;
@@ -97,6 +102,10 @@ class SinkNode final : public Node, public Receiver<K, V> {
     write_record<V>(
         site_, buffer_, key, flow, [&](std::string& out) { return write_value(value, out, flow); },
         object);
+  }
+  bool receive_tombstone(const void* key, Flow& flow) override {
+    write_record(site_, buffer_, static_cast<const PlainOf<K>*>(key), flow, write_no_value);
+    return true;
   }
   std::uint64_t written(std::uint64_t accepted) const override { return accepted - filtered_; }
 

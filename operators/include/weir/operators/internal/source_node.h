@@ -194,7 +194,7 @@ class SourceReader : public SourceEntry {
       return;
     }
     if (!kIsOptional<V> && record.value.is_null()) {
-      site_.drop(DropReason::kNullValue, flow);
+      site_.pass_or_drop_tombstone(plain_key(has_key ? &key_.get() : nullptr), flow);
       return;
     }
     if (value == nullptr) {

@@ -48,6 +48,11 @@ class TablePassNode final : public EmittingNode<PlainOf<InK>, Change<PlainOf<InV
  public:
   explicit TablePassNode(const NodeSite& site) : TableInput<InK, InV>(site) {}
 
+  bool receive_tombstone(const void* key, Flow& flow) override {
+    take(*static_cast<const PlainOf<InK>*>(key), std::nullopt, flow);
+    return true;
+  }
+
  protected:
   void take(const PlainOf<InK>& key, std::optional<PlainOf<InV>> value, Flow& flow) override {
     this->emitter_.forward(&key, {std::move(value), std::nullopt}, flow);
@@ -116,6 +121,11 @@ class TableSourceStoreNode final : public TableStoreNode<PlainOf<InK>, PlainOf<I
       : TableStoreNode<PlainOf<InK>, PlainOf<InV>>(site, cache, sends_old_values, false),
         TableInput<InK, InV>(site) {}
 
+  bool receive_tombstone(const void* key, Flow& flow) override {
+    take(*static_cast<const PlainOf<InK>*>(key), std::nullopt, flow);
+    return true;
+  }
+
  protected:
   void take(const PlainOf<InK>& key, std::optional<PlainOf<InV>> value, Flow& flow) override {
     this->update_typed(key, &value, flow);
@@ -142,18 +152,23 @@ class TableInputFactory final : public NodeFactory {
 template <class K, class V, class Out>
 class ToStreamNode final : public EmittingNode<K, Out>, public Receiver<K, Change<V>> {
  public:
-  explicit ToStreamNode(const NodeSite& /*site*/) {}
+  explicit ToStreamNode(const NodeSite& site) : site_(site) {}
 
   void receive(const K* key, const Change<V>& change, Flow& flow) override {
     // A cached update has no fraction of a millisecond, so no other may have one.
     const ExactTime exact = std::exchange(flow.record.exact, {});
     if constexpr (kIsOptional<Out>) {
       this->emitter_.forward(key, change.new_value, flow);
-    } else if (change.new_value.has_value()) {  // a processor may have deleted it
+    } else if (change.new_value.has_value()) {
       this->emitter_.forward(key, *change.new_value, flow);
+    } else {  // a processor or a tombstone of the input has deleted it
+      site_.task.pass_tombstone(site_.name, key, flow);
     }
     flow.record.exact = exact;
   }
+
+ private:
+  NodeSite site_;
 };
 
 // Base of the stateless table operators: Self::compute(key, value, flow) gives the new value.
