@@ -9,6 +9,7 @@
 #include "operators/instances/idle_pause.h"
 #include "operators/plan/ordered_stages.h"
 #include "operators/plan/plan_warnings.h"
+#include "operators/plan/table_updates.h"
 #include "operators/upgrade/input_repartition.h"
 
 #include <weir/operators/internal/failed_rows.h>
@@ -112,6 +113,7 @@ AppCore::~AppCore() = default;
 
 Status AppCore::open() {
   WEIR_TRY(topology_.status());
+  WEIR_TRY(refuse_updates_as_events(plan()));
   WEIR_TRY(check_internal_topic_names(plan(), options_));
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
   adapt_to_log(options_, backend_);

@@ -164,6 +164,7 @@ Topology with_ordered_stages(const Topology& topology, const AppOptions& options
   for (PlanNode& node : plan->nodes) {
     node.table.bypasses_cache |= options.statestore_cache_max_bytes == 0;
   }
+  bypass_caches_before_inspections(*plan);
   if (options.repartition_order != "arrival") {
     bypass_caches_before_timed_readers(*plan);
     sort_inputs_of_lanes(*plan);

@@ -13,7 +13,7 @@ namespace weir::internal {
 //
 // - A branch that rejoins another behind a repartition topic crosses a topic too.
 // - A task sorts the input of lanes that has several writers.
-// - Tables forward every update to the operators that would notice a late one.
+// - Tables forward every update to the operators that would notice a missing or late one.
 // - Stores keep their rows longer by the time for which operators upstream withhold records.
 //
 // Topology::describe() and TopologyTestDriver keep the program's own plan, as in Kafka Streams.

@@ -257,12 +257,27 @@ Case alert_on_third_row(Updates updates) {
 
 TEST_P(ReportedCases, AFilterSeesEveryUpdateOfACount) {
   EXPECT_THAT(results_of(alert_on_third_row(Updates::kEvery)), UnorderedElementsAre("x 3"));
-  EXPECT_THAT(logged(), Not(HasSubstr("every_update()")));
 }
 
-TEST_P(ReportedCases, AFilterOfACachedCountGetsAWarning) {
-  results_of(alert_on_third_row(Updates::kCached));
-  EXPECT_THAT(logged(), HasSubstr("every_update()"));
+TEST_P(ReportedCases, AFilterSeesEveryUpdateOfACountByDefault) {
+  EXPECT_THAT(results_of(alert_on_third_row(Updates::kCached)), UnorderedElementsAre("x 3"));
+}
+
+TEST_P(ReportedCases, AFilterSeesASumThatFallsAgain) {
+  const auto program = [](StreamBuilder& builder) {
+    builder.from(kRows, &Row::at)
+        .group_by(&Row::shop)
+        .aggregate(
+            "sums", [] { return Number{0}; },
+            [](const Row& row, Number sum) { return sum + row.n; })
+        .to_stream()
+        .filter([](Number sum) { return sum >= 100; })
+        .to(kOut);
+  };
+  const std::vector<Row> rows{{"a", "x", 60, kEight},
+                              {"b", "x", 60, kEight + seconds(1)},
+                              {"c", "x", -50, kEight + seconds(2)}};
+  EXPECT_THAT(results_of({program, {{kRows.name, rows}}}), UnorderedElementsAre("x 120"));
 }
 
 // Twenty keys take turns, so each is evicted before it returns.

@@ -304,13 +304,42 @@ TEST_P(FirstPrograms, TopOfATableRanksTheCurrentTotals) {
   EXPECT_THAT(world.app->snapshot().warnings, IsEmpty());
 }
 
-TEST(FirstProgramWarnings, AggregationsOfATablesUpdates) {
+TEST(UpdatesOfATable, AreNotTakenAsEventsUnlessThatIsDeclared) {
+  using Updates = decltype(open_tickets(std::declval<StreamBuilder&>()).to_stream());
+  const auto start = [](const std::function<void(StreamBuilder&, const Updates&)>& use) {
+    StreamBuilder builder;
+    use(builder, open_tickets(builder).to_stream());
+    const Status run = PipelineWorld().run(std::move(builder).build());
+    return run.ok() ? "" : run.error().message();
+  };
+  EXPECT_THAT(start([](StreamBuilder& /*builder*/, const Updates& updates) {
+                updates.group_by(AllKeys{}).top("ranked", Top::highest(2),
+                                                [](std::int64_t total) { return total; });
+              }),
+              HasSubstr("'ranked' would take each update"));
+  EXPECT_THAT(start([](StreamBuilder& /*builder*/, const Updates& updates) {
+                updates.group_by_key().count({"counted"});
+              }),
+              HasSubstr("'counted' would take each update"));
+  EXPECT_THAT(start([](StreamBuilder& builder, const Updates& updates) {
+                builder.from(kOtherEvents)
+                    .left_join(updates,
+                               JoinWindows(std::chrono::seconds(1), std::chrono::seconds(1), {}),
+                               [](const Event& event, const std::int64_t*) { return event.name; },
+                               {.name = "near"})
+                    .to(kTextOutput);
+              }),
+              HasSubstr("to_stream(weir::kUpdatesAsEvents)"));
+}
+
+TEST(UpdatesOfATable, AreAllCountedIfTheyAreDeclaredAsEventsOrFinal) {
   StreamBuilder builder;
-  const auto open = open_tickets(builder);
-  const auto itself = [](std::int64_t total) { return total; };
-  open.to_stream().group_by(AllKeys{}).top("ranked", Top::highest(2), itself);
-  open.to_stream().group_by_key().count({"counted"});
-  open.to_stream(kUpdatesAsEvents).group_by_key().count({"declared"});
+  open_tickets(builder)
+      .to_stream(kUpdatesAsEvents)
+      .group_by_key()
+      .count({"declared"})
+      .map_values([](std::int64_t count) { return std::to_string(count); })
+      .to(kTextOutput);
   builder.from(kOtherEvents)
       .group_by_key()
       .windowed_by(TimeWindows::tumbling(std::chrono::hours(1), kNoGrace))
@@ -318,27 +347,25 @@ TEST(FirstProgramWarnings, AggregationsOfATablesUpdates) {
       .count(WindowStore<Text, std::int64_t>{"hours"})
       .to_stream()
       .group_by(AllKeys{})
-      .top("final", Top::highest(2), itself);
+      .top("final", Top::highest(2), [](std::int64_t total) { return total; });
   PipelineWorld world;
-  ASSERT_TRUE(succeeds(world.run(std::move(builder).build())));
-  EXPECT_THAT(world.app->snapshot().warnings,
-              ::testing::UnorderedElementsAre(HasSubstr("'ranked' takes each update"),
-                                              HasSubstr("'counted' takes each update"),
-                                              HasSubstr("'declared' receives only some updates")));
+  const EventInput ticket{"db", {"", 1, kStart}};
+  ASSERT_TRUE(succeeds(world.run(std::move(builder).build(), {ticket, ticket, ticket})));
+  EXPECT_THAT(world.table(), ElementsAre(Pair("db", "3")));
+  EXPECT_THAT(world.app->snapshot().warnings, IsEmpty());
 }
 
-TEST(FirstProgramWarnings, StreamJoinOfUpdatesOrWithAnEmitInterval) {
+TEST(FirstProgramWarnings, StreamJoinWithAnEmitInterval) {
   StreamBuilder builder;
   builder.from(kOtherEvents)
-      .left_join(open_tickets(builder).to_stream(),
+      .left_join(open_tickets(builder).to_stream(kUpdatesAsEvents),
                  JoinWindows(std::chrono::seconds(1), std::chrono::seconds(1), {}),
                  [](const Event& event, const std::int64_t*) { return event.name; },
                  {.name = "near", .emit_interval = std::chrono::seconds(1)})
       .to(kTextOutput);
   PipelineWorld world;
   ASSERT_TRUE(succeeds(world.run(std::move(builder).build())));
-  EXPECT_THAT(world.app->snapshot().warnings,
-              ElementsAre(HasSubstr("emit_interval"), HasSubstr("takes each update")));
+  EXPECT_THAT(world.app->snapshot().warnings, ElementsAre(HasSubstr("emit_interval")));
 }
 
 TEST_P(FirstPrograms, RefusedTimestampPublishesNoPartialWindow) {

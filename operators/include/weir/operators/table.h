@@ -63,15 +63,15 @@ class Table {
 
   /// Returns a stream with one record for each change: the new value, or a tombstone.
   ///
-  /// An aggregation or join of this stream takes each update as a new event and keeps the outdated
-  /// values, so the application warns about it. To aggregate the current rows, use `group_by()` or
+  /// An aggregation or join of this stream would take each update as a new event and keep the
+  /// outdated values, so the application refuses to start. To aggregate the current rows, use `group_by()` or
   /// `top()` on the table.
   Stream<K, V> to_stream() const;
-  /// Like `to_stream()`, but without that warning.
+  /// Like `to_stream()`, but an aggregation or join may follow, and gets every update.
   Stream<K, V> to_stream(UpdatesAsEvents /*tag*/) const { return as_events(to_stream()); }
   /// Like `to_stream()`, but omits updates that leave the value unchanged.
   Stream<K, V> emit_on_change() const;
-  /// Like `emit_on_change()`, but without the warning of `to_stream()`.
+  /// Like `emit_on_change()`, but an aggregation or join may follow.
   Stream<K, V> emit_on_change(UpdatesAsEvents /*tag*/) const { return as_events(emit_on_change()); }
   /// Writes each change to a topic, which is given by its name or its handle. It is short for
   /// `to_stream().to(topic)`.
@@ -81,8 +81,8 @@ class Table {
   }
 
   /// Makes this table, and those that it is derived from, forward every update. Otherwise the
-  /// record cache forwards only the last update of a key before each commit, which a filter or a
-  /// function behind `to_stream()` would notice. It also turns `pre_aggregate()` off.
+  /// record cache forwards only the last update of a key before each commit, unless a filter or a
+  /// function with state follows `to_stream()`. It also turns `pre_aggregate()` off.
   Table every_update() const {
     handle_.plan->forward_every_update(handle_.node);
     return *this;
