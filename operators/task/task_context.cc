@@ -75,11 +75,6 @@ std::string set_aside_message(DropReason reason, const Plan* plan, std::string_v
           "the record came after the grace period or retention of '{}'; raise that, and reset the "
           "application to process its input again",
           name);
-    case DropReason::kNullValue:
-      return fmt::format(
-          "the record is a tombstone, and '{}' needs a value; declare the topic's values as "
-          "std::optional, and filter or handle the tombstones",
-          name);
     case DropReason::kFailedRow:
       return fmt::format(
           "join '{}' has looked up a row whose latest change could not be read; correct the row, "
@@ -90,15 +85,6 @@ std::string set_aside_message(DropReason reason, const Plan* plan, std::string_v
           "the record has no key at '{}'; give it one, or filter such records before that operator",
           name);
   }
-}
-
-// A tombstone that the program has made itself holds nothing that could be lost.
-bool is_tombstone_of_input(const Plan* plan, const Flow& flow) {
-  const auto is_read = [&](const RepartitionTopic& topic) {
-    return flow.record.topic.ends_with(topic.name);
-  };
-  return flow.source != nullptr && flow.source->value.is_null() &&
-         (plan == nullptr || std::ranges::none_of(plan->repartition_topics, is_read));
 }
 
 }  // namespace
@@ -199,10 +185,10 @@ void TaskContext::count_drop(DropReason reason, const Flow& flow, std::string_vi
 }
 
 void TaskContext::set_aside(DropReason reason, const Flow& flow, std::string_view name) {
-  // The setting that skips an invalid timestamp does so before the task has the record.
-  const bool is_kept =
-      dead_letters_ != nullptr && reason != DropReason::kInvalidTimestamp &&
-      (reason != DropReason::kNullValue || is_tombstone_of_input(place_.plan, flow));
+  // A tombstone holds nothing but a key that it may be meant to erase. The setting that skips an
+  // invalid timestamp does so before the task has the record.
+  const bool is_kept = dead_letters_ != nullptr && reason != DropReason::kNullValue &&
+                       reason != DropReason::kInvalidTimestamp;
   if (is_kept) {
     dead_letters_->write({.exception = drop_reason_name(reason),
                           .message = set_aside_message(reason, place_.plan, name),

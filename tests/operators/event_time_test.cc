@@ -245,7 +245,8 @@ TEST(EventTime, DistinctAgreesWithModel) {
       if (const auto id = last_digit(*record.value)) {
         now = std::max(now, record.timestamp);
         std::erase_if(first, [&](const auto& seen) { return seen.second + 800 <= now; });
-        if (!first.try_emplace({*record.key, *id}, record.timestamp).second) {
+        const bool is_late = record.timestamp + 800 <= now;
+        if (is_late || !first.try_emplace({*record.key, *id}, record.timestamp).second) {
           continue;
         }
       }

@@ -104,7 +104,7 @@ class RecordPath : public ::testing::Test {
   StreamBuilder builder_;
 };
 
-TEST_F(RecordPath, AWindowedCountDecodesEachValueOnceAndRepartitionsNone) {
+TEST_F(RecordPath, AWindowedCountDecodesEachValueOnceAndKeepsItForALateRecord) {
   builder_.from(kBids, time_of)
       .group_by(item_of)
       .windowed_by(TimeWindows::tumbling(milliseconds(100), kNoGrace))
@@ -122,7 +122,7 @@ TEST_F(RecordPath, AWindowedCountDecodesEachValueOnceAndRepartitionsNone) {
   }
   EXPECT_EQ(world_.last_counts("out"), expected);
   EXPECT_EQ(reads(), 2 * kPerPartition);
-  EXPECT_EQ(values("app-totals-repartition"), std::set<std::string>{""});
+  EXPECT_TRUE(values("app-totals-repartition").contains(bid_text("b", 5)));
 }
 
 TEST_F(RecordPath, AnUnchangedValueKeepsItsBytesOnlyInARepartitionTopic) {

@@ -266,7 +266,7 @@ TEST_F(SetAside, TakesWhatAPolicySkipsButNotWhatStopsTheApplication) {
 }
 
 TEST_F(SetAside, StopsWithoutACommitIfItsTopicCannotBeCreated) {
-  options_.replication_factor = 3;
+  options_.application_id = Text(238, 'a');  // too long for the topic's name
   builder_.from(kIn)
       .map_values([](const Text& key, const Text& value) { return key + value; })
       .to(kOut);
@@ -275,10 +275,10 @@ TEST_F(SetAside, StopsWithoutACommitIfItsTopicCannotBeCreated) {
   const Status drained = drain(world_, *app_);
   ASSERT_FALSE(drained.ok());
   EXPECT_THAT(drained.error().message(), HasSubstr("must be set aside in dead-letter topic"));
-  options_.replication_factor = 1;
+  options_.dead_letter_topic = "other";
   start();
   ASSERT_TRUE(succeeds(drain(world_, *app_)));
-  EXPECT_THAT(letters(), ElementsAre("null_key null=1@1000"));
+  EXPECT_THAT(world_.visible("other"), ElementsAre("1"));
 }
 
 TEST_F(SetAside, RedrivesARecordWithItsOwnTimeAndHoldsALateOneBack) {
@@ -298,11 +298,12 @@ TEST_F(SetAside, RedrivesARecordWithItsOwnTimeAndHoldsALateOneBack) {
               ElementsAre("late ann=2@30000", "null_key null=4@125000", "null_key null=4@125000"));
 }
 
-TEST_F(SetAside, TakesATombstoneThatNoTableFollows) {
+TEST_F(SetAside, KeepsNoKeyOfATombstone) {
   builder_.from(kIn).map_values(doubled).to(kOut);
   start();
   send("ann", nullptr, 1s);
-  EXPECT_THAT(letters(), ElementsAre("null_value ann=null@1000"));
+  EXPECT_EQ(metric_total(*app_, "weir_task_dropped_records_total"), 1);
+  EXPECT_FALSE(has_letter_topic());
 }
 
 TEST_F(SetAside, TakesARecordWithoutAKeyInLanes) {
