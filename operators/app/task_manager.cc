@@ -42,6 +42,7 @@ Status TaskManager::create(const TaskSpec& spec, Committer& sink) {
                   .global_stores = core_.global_stores(),
                   .idle_advance_ms = options.idle_advance_ms,
                   .timestamp_after_max_ms = options.timestamp_after_max_ms,
+                  .checks_time_unit = options.timestamp_unit != "ms",
                   .exposes_aborted_output = !sink.is_atomic(),
                   .commit_interval_ms =
                       std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),

@@ -104,6 +104,11 @@ void ProcessorTimers::require_time(std::size_t index, ByteView key, Timestamp ti
                          fmt::format("a timer of '{}' has the time {}; use 0 to {} ms since 1970",
                                      store.name, time, kTimerTimeMax)));
   }
+  // The requests of lanes have the timestamp 0.
+  const bool has_record = core_.flow() != nullptr && core_.flow()->source != nullptr;
+  if (Status near = check_timer_distance(time, has_record ? core_.time() : 0); !near.ok()) {
+    throw_returned(std::move(near).error());
+  }
   if (&store == firing_store_ && time <= firing_.time && key == firing_.key) {
     throw_returned(Error(Errc::kInvalidArgument,
                          fmt::format("the timer of '{}' at {} sets its key's timer to {}, which "
@@ -115,10 +120,7 @@ void ProcessorTimers::require_time(std::size_t index, ByteView key, Timestamp ti
 void ProcessorTimers::set(std::size_t index, ByteView key, Timestamp time) {
   require_time(index, key, time);
   Store& store = stores_[index];
-  // The requests of lanes have the timestamp 0.
   const Timestamp cause = core_.time();
-  check_timer_distance(time,
-                       core_.flow() != nullptr && core_.flow()->source != nullptr ? cause : 0);
   if (store.time != nullptr && time <= *store.time && cause > 0 && cause < time &&
       firing_store_ == nullptr) {
     core_.site().task.late_records().add({LateKind::kTimer, store.name, *store.time - time, 0});

@@ -289,10 +289,11 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   // Internal topics always have the timestamps that we gave them.
   const bool is_checked = source->is_internal && !input.extractor;
   std::unique_ptr<SourceEntry> entry = source->entry->open_input(input);
-  TimestampAssigner timestamps(input.extractor ? entry.get() : nullptr,
-                               {is_checked ? -1 : parts_.timestamp_after_max_ms,
-                                context_.future().ahead_max_ms(), node.input.loads_first},
-                               partition_time);
+  TimestampAssigner timestamps(
+      input.extractor ? entry.get() : nullptr,
+      {is_checked ? -1 : parts_.timestamp_after_max_ms, context_.future().ahead_max_ms(),
+       node.input.loads_first, parts_.checks_time_unit && !source->is_internal},
+      partition_time);
   InputFractions fractions(
       is_checked ? InputFractions::Origin::kHeader : InputFractions::Origin::kFunction,
       {*parts_.plan, source->id, parts_.warnings});

@@ -55,6 +55,7 @@ struct TaskParts {
   std::vector<state::KeyValueStore*> global_stores = {};
   std::int64_t idle_advance_ms = 0;          // weir.idle.advance.ms
   std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
+  bool checks_time_unit = false;             // weir.timestamp.unit
   bool exposes_aborted_output = false;       // see TaskContext
   std::int64_t commit_interval_ms = 0;       // delays the records of repartition topics
   const OrderPlan* order = nullptr;          // null: arrival order

@@ -2,6 +2,9 @@
 
 #include "operators/plan/time_plan.h"
 
+#include <weir/operators/internal/time_unit.h>
+#include <weir/operators/internal/traits.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,7 +14,27 @@ namespace weir::internal {
 
 TimestampAssigner::TimestampAssigner(SourceEntry* extractor, const Options& options,
                                      Timestamp partition_time)
-    : extractor_(extractor), options_(options), partition_time_(partition_time) {}
+    : extractor_(extractor),
+      options_(options),
+      partition_time_(partition_time),
+      is_unit_open_(options.checks_unit && !options.loads_first && partition_time <= 0) {}
+
+// A record whose own timestamp is small too has been given these times on purpose. Finer units are
+// in the future, and so are left to the FutureGuard.
+void TimestampAssigner::check_unit(Timestamp extracted, Timestamp of_record) {
+  constexpr Timestamp kYear2000 = 946'684'800'000;
+  const std::string_view unit = likely_time_unit(extracted, extracted);
+  if (!unit.empty() && extracted < kYear2000 && of_record >= kYear2000) {
+    throw_returned(
+        Error(Errc::kInvalidTimestamp,
+              fmt::format(
+                  "the event times start at {} milliseconds after 1970, and look like {}; declare "
+                  "the member as std::chrono::sys_seconds or another sys_time, or confirm the "
+                  "unit with weir.timestamp.unit=ms",
+                  extracted, unit)));
+  }
+  is_unit_open_ = false;
+}
 
 std::size_t TimestampAssigner::assign(std::span<RecordView> records, RecordContext context,
                                       const Clock& clock, InputFractions& fractions,
@@ -39,6 +62,9 @@ std::size_t TimestampAssigner::assign(std::span<RecordView> records, RecordConte
           return static_cast<std::size_t>(&record - records.data());
         }
         time = extracted.timestamp;
+        if (is_unit_open_ && time > 0) [[unlikely]] {
+          check_unit(time, record.timestamp);
+        }
         fractions.add(record.offset, extracted);
       } catch (...) {
         exception = std::current_exception();

@@ -25,6 +25,8 @@ class TimestampAssigner {
     std::int64_t refused_ahead_ms = -1;         // weir.timestamp.after.max.ms; negative: no limit
     std::int64_t untimed_ahead_ms = INT64_MAX;  // see FutureGuard
     bool loads_first = false;
+    // The extractor fails for times that look like another unit, until a record has had a usual one.
+    bool checks_unit = false;
   };
 
   // Borrows `extractor`, which is null if records keep their timestamps.
@@ -58,9 +60,12 @@ class TimestampAssigner {
     bool is_refused = true;
   };
 
+  void check_unit(Timestamp extracted, Timestamp of_record);
+
   SourceEntry* extractor_;
   Options options_;
   Timestamp partition_time_;
+  bool is_unit_open_;
   std::deque<Substitution> substitutions_;
   std::vector<RecordView> untimed_;
 };

@@ -337,9 +337,16 @@ TEST(TypedTimers, TakeAndGivePointsInTime) {
   EXPECT_EQ(world.times_logged("timer="), 0U);
 }
 
-TEST(TypedTimers, WarnOfRoundingAndOfADelay) {
+TEST(TypedTimers, WarnOfRounding) {
   EXPECT_EQ(warnings_of(silences(hours(3)), {trade(1, 1), trade(2, 2)}, "whole milliseconds"), 1U);
-  EXPECT_EQ(warnings_of(silences(std::nullopt), {trade(1, 0), trade(2, 1000)}, "decades"), 1U);
+}
+
+TEST(TypedTimers, RefuseADelay) {
+  PipelineWorld world;
+  const Status ran = world.run(silences(std::nullopt), {trade(1, 0), trade(2, 1000)});
+  ASSERT_FALSE(ran.ok());
+  EXPECT_THAT(ran.error().message(), HasSubstr("looks like a delay"));
+  EXPECT_THAT(world.output(), IsEmpty());
 }
 
 TEST(RecordTime, IsNoPartOfAStructuredBinding) {

@@ -118,6 +118,9 @@ struct AppOptions {
   std::int64_t idle_advance_ms = 0;
   /// `weir.timestamp.after.max.ms`: how far a record may be ahead of the clock; -1 is unlimited.
   std::int64_t timestamp_after_max_ms = -1;
+  /// `weir.timestamp.unit`: with `check`, event times that look like seconds or dates are refused;
+  /// `ms` confirms that they are milliseconds.
+  std::string timestamp_unit = "check";
   /// `weir.commit.early`: whether a thread that has read its input commits before the interval
   /// ends: `auto`, `always` or `never`. With `immediately`, no share of its time limits that.
   std::string early_commit = "auto";

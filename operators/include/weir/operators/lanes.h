@@ -122,7 +122,7 @@ class LaneContext {
   ///
   /// Errors: The lanes stop if `in_lanes()` was not given a TimerStore.
   void set_timer(Timestamp time) {
-    internal::check_timer_distance(time, record_.record.timestamp);
+    keep_first(internal::check_timer_distance(time, record_.record.timestamp));
     change_timer(internal::set_lane_timer, time);
   }
   void cancel_timer(Timestamp time) { change_timer(internal::cancel_lane_timer, time); }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/exact_time.h>
+#include <weir/runtime/result.h>
 
 #include <concepts>
 #include <type_traits>
@@ -11,8 +12,8 @@ namespace weir::internal {
 
 // Rounds down to the millisecond, and warns once if that changes a time.
 Timestamp timer_timestamp(ExactTime time);
-// Warns once if `timer` is decades before the record that sets it, as a delay would be.
-void check_timer_distance(Timestamp timer, Timestamp record);
+// Errors: kInvalidArgument if `timer` is decades before the record that sets it, as a delay would be.
+Status check_timer_distance(Timestamp timer, Timestamp record);
 
 // What a timer function takes between the key and the rest of its arguments.
 template <class F, class Key, class... Rest>
