@@ -50,6 +50,14 @@ void add_postgres_export_options(CLI::App& command, ExportCommandOptions& option
       .add_flag("--allow-rounding", options.allow_rounding,
                 "Let columns round or truncate values instead of rejecting the record")
       ->needs(to);
+  command
+      .add_flag("--allow-partial-key", options.allow_partial_key,
+                "Let keys share a row if they differ only in members outside the primary key")
+      ->needs(to);
+  command
+      .add_flag("--allow-discards", options.allow_discards,
+                "Count the records that a trigger or a policy discards as exported")
+      ->needs(to);
   add_duration_option(command, "--timeout", options.timeout,
                       "Reconnect if the server takes longer to answer (default: 60s)")
       ->needs(to);
@@ -67,6 +75,8 @@ void add_export_policy_options(CLI::App& command, ExportCommandOptions& options)
                       "Longest wait for a commit (default: 1m for files, 1s for PostgreSQL)");
   add_duration_option(command, "--max-outage", options.outage_max,
                       "Fail if an outage lasts longer (default: 5m; never with --follow)");
+  command.add_flag("--allow-renamed-fields", options.allow_renamed_fields,
+                   "Export a renamed Protobuf field as a new member");
   command.add_flag("--accept-loss", options.accept_loss,
                    "Continue if records or tombstones were removed before they were exported");
   command.add_flag("--accept-new-topic", options.accept_new_topic,

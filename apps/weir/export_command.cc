@@ -73,6 +73,8 @@ std::unique_ptr<ExportDestination> postgres_destination_of(const ExportCommandOp
                    .table = options.table,
                    .mode = upserts ? Options::Mode::kUpsert : Options::Mode::kAppend,
                    .allow_rounding = options.allow_rounding,
+                   .allow_partial_key = options.allow_partial_key,
+                   .allow_discards = options.allow_discards,
                    .metadata_prefix = options.metadata_prefix};
   if (options.new_members != "add") {
     postgres.new_members = options.new_members == "ignore" ? Options::NewMembers::kIgnore
@@ -94,7 +96,8 @@ ExportOptions export_options_of(const ExportCommandOptions& options) {
                        .value_format = options.value_format,
                        .dead_letter_topic = options.dead_letter_topic,
                        .accept_loss = options.accept_loss,
-                       .accept_new_topic = options.accept_new_topic};
+                       .accept_new_topic = options.accept_new_topic,
+                       .allow_renamed_fields = options.allow_renamed_fields};
   if (options.on_error == "skip") {
     result.on_error = ExportErrorPolicy::kSkip;
   } else if (options.on_error == "dead-letter" || !options.dead_letter_topic.empty()) {

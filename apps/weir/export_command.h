@@ -24,6 +24,7 @@ struct ExportCommandOptions {
   std::string dead_letter_topic;
   bool accept_loss = false;
   bool accept_new_topic = false;
+  bool allow_renamed_fields = false;
   std::string metadata_prefix = "_";
   // Zero selects the default of each.
   std::chrono::milliseconds commit_interval{};
@@ -40,6 +41,8 @@ struct ExportCommandOptions {
   std::string mode;  // empty: upsert for change events, and otherwise append
   std::string new_members = "add";
   bool allow_rounding = false;
+  bool allow_partial_key = false;
+  bool allow_discards = false;
 };
 int export_topic(const CommonOptions& common, const ExportCommandOptions& options);
 

@@ -127,17 +127,20 @@ class Files(ExportCase):
                 self.export("--key-format", name, topic=name)
                 self.assertEqual([line["key"] for line in self.lines()], [expected])
 
-    def test_a_renamed_protobuf_field_is_reported_once_also_in_a_later_run(self):
+    def test_a_renamed_protobuf_field_must_be_allowed_once_also_in_a_later_run(self):
         messages = ("M { int32 a = 1; }", "M { int32 a = 1; int32 b = 10; }", "Other { int32 x = 1; }",
                     "M { int32 c = 1; int32 b = 10; }")
         registry = self.registry({number: ("PROTOBUF", f'syntax = "proto3"; message {text}')
                                   for number, text in enumerate(messages, 1)})
         self.create()
-        for number, warnings in ((1, 0), (2, 0), (3, 0), (4, 1), (1, 0), (4, 0)):
+        for number, is_refused in ((1, False), (2, False), (3, False), (4, True), (1, False), (4, False)):
             self.send([("k", struct.pack(">bi", 0, number) + b"\0\x08\x07")])
-            self.export("--schema-registry", registry.url)
-            self.assertEqual(self.stderr.count("was renamed"), warnings, self.stderr)
-            self.assertEqual(self.stderr.count("both 'a' and 'c'"), warnings)
+            self.export("--schema-registry", registry.url, code=2 if is_refused else 0)
+            if is_refused:
+                self.assertIn("both 'a' and 'c'", self.stderr)
+                self.assertEqual(len(self.lines()), 3)
+                self.export("--schema-registry", registry.url, "--allow-renamed-fields")
+        self.assertEqual(len(self.lines()), 6)
 
     def test_an_export_of_release_0_3_stops_only_at_protobuf_whose_json_has_changed(self):
         # (syntax, what follows the first field, the parts in which the export stops)

@@ -62,9 +62,11 @@ class Tables(PostgresCase):
         self.sql("UPDATE weir_export_offsets SET position = position - 'key_schema' WHERE table_name = 'old'")
         self.send([(framed(2, 0, 1), None), (framed(2, 0, 2), {"n": 20}), (framed(2, 1, 5, 4), {"n": 4})])
         for table in ("old", "t", "texts", "ids"):
-            self.export(*UPSERT, *registry, "--table", table)
+            self.export(*UPSERT, *registry, "--table", table, code=1 if table == "ids" else 0)
             self.assertEqual(self.stderr.count("keys of several schemas"), 1, table)
         self.assertIn('member "x" is not in the table\'s primary key', self.stderr)
+        self.assertEqual(self.rows("SELECT * FROM ids ORDER BY n"), [(3, 3), (2, 20)])
+        self.export(*UPSERT, *registry, "--table", "ids", "--allow-partial-key")
         for table in ("t", "texts"):
             self.assertEqual(self.rows(f"SELECT _key::jsonb, n FROM {table} ORDER BY n"),
                              [({"id": 3}, 3), ({"id": 4, "x": 5}, 4), ({"id": 2}, 20)])
@@ -90,16 +92,15 @@ class Tables(PostgresCase):
             self.export(*UPSERT, "--table", table, "--key-format", "json")
             self.assertEqual(self.sql(f"TABLE {table}"), "1|1")
 
-    def test_a_number_without_a_unit_is_refused_or_warned_of(self):
+    def test_a_number_without_a_unit_is_refused_unless_only_milliseconds_are_plausible(self):
         refused = [("at", 170000000000000), ("at", MARCH_1 * 1000), ("at", -86400000), ("at", "170000000000000"),
                    ("day", 20513), ("tod", 120000), ("tod", "123456"), ("zoned", 120000), ("span", 1500000),
-                   ("span", "-1.5"), ("span", 1e21)]
+                   ("span", "-1.5"), ("span", 1e21), ("at", 202603011030)]
         self.sql("CREATE TABLE t (at timestamptz, day date, tod time, zoned timetz, span interval)")
         self.send([("k", {name: value}) for name, value in [*refused, ("tod", "now")]])
         self.send([("k", {"at": MARCH_1, "tod": "00:02", "span": span}) for span in ("PT1.5S", "1-2")])
         self.export(*SKIP)
         self.assertEqual(["without a unit" in why for why in self.skipped().values()], [True] * len(refused) + [False])
-        self.assertEqual(self.stderr.count("taken as milliseconds"), 1)
         self.assertEqual(self.sql("SELECT at, tod, span FROM t ORDER BY span"),
                          "2026-03-01 00:00:00+00|00:02:00|00:00:01.5\n2026-03-01 00:00:00+00|00:02:00|1 year 2 mons")
 
@@ -110,7 +111,6 @@ class Tables(PostgresCase):
         self.send([("k", {"at": number}) for number in (*times, 253402300800000, 4102444800001)])
         self.export(*SKIP)
         self.assertEqual(self.sql("TABLE t").splitlines(), list(times.values()))
-        self.assertEqual(self.stderr.count("taken as milliseconds"), 1)
 
     def test_the_remedy_for_a_number_without_a_unit_gives_back_earlier_numbers(self):
         self.sql("""CREATE TABLE t ("Span" interval DEFAULT '1s', tod time, zoned timetz, at timestamptz);"""
@@ -240,18 +240,23 @@ class Tables(PostgresCase):
         self.assertEqual(process.wait(), 0, process.errors())
         self.assertEqual(self.rows("SELECT n, more FROM t ORDER BY n"), [(1, None), (2, 3)])
 
-    def test_warns_of_records_that_a_trigger_discards(self):
+    def test_stops_at_records_that_a_trigger_discards(self):
         self.sql("CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS "
                  "'BEGIN RETURN CASE WHEN NEW.n > 0 THEN NEW END; END'")
         for mode, key in (("append", ""), ("upsert", "PRIMARY KEY")):
             self.sql(f"CREATE TABLE {mode} (_key text {key}, n int); CREATE TRIGGER f BEFORE INSERT OR UPDATE OR "
                      f"DELETE ON {mode} FOR EACH ROW EXECUTE FUNCTION f()")
-        for records, warning in (([("a", {"n": 1}), ("a", {"n": 2})], []), ([("a", {"n": 0}), ("b", {"n": 1})], ["1"]),
-                                 ([("a", None), ("b", None)], ["2"])):
+        for records, discards in (([("a", {"n": 1}), ("a", {"n": 2})], []), ([("a", {"n": 0}), ("b", {"n": 1})], ["1"]),
+                                  ([("a", None), ("b", None)], ["2"])):
             self.send(records)
             for mode in ("append", "upsert"):
-                self.export("--mode", mode, "--table", mode)
-                self.assertEqual(re.findall(r"discarded (\d+) of 2", self.stderr), warning, (mode, records))
+                before = self.sql(f"TABLE {mode}")
+                self.export("--mode", mode, "--table", mode, code=2 if discards else 0)
+                self.assertEqual(re.findall(r"discarded (\d+) of 2", self.stderr), discards, (mode, records))
+                if discards:
+                    self.assertEqual(self.sql(f"TABLE {mode}"), before)
+                    self.export("--mode", mode, "--table", mode, "--allow-discards")
+        self.assertEqual(self.rows("SELECT * FROM upsert ORDER BY _key"), [("a", 2), ("b", 1)])
 
     def test_row_level_security(self):
         for table, key in (("t", ""), ("u", "PRIMARY KEY")):
@@ -265,7 +270,7 @@ class Tables(PostgresCase):
         self.weir(*export, *SKIP, *UPSERT, "--table", "u")
         self.assertNotIn("discarded", self.stderr)
         self.send([("1", None)])
-        self.weir(*export, *UPSERT, "--table", "u")
+        self.weir(*export, *UPSERT, "--table", "u", code=2)
         self.assertIn("a policy of table public.u discarded 1 of 1", self.stderr)
 
     def test_an_upsert_fills_an_identity_column_but_cannot_change_it(self):

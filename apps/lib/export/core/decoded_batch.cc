@@ -187,7 +187,7 @@ Result<bool> DecodedBatch::decode(FieldConverter& converter, NullableBytes bytes
     return false;
   }
   if (converted.new_protobuf_schema != nullptr) {
-    renamed_fields_.observe(options_.topic, *converted.new_protobuf_schema);
+    WEIR_TRY(renamed_fields_.observe(options_, *converted.new_protobuf_schema));
   }
   field.schema_format = converted.schema_format;
   const std::size_t first_member = members_.size();

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/lib/export/core/field_converter.h"
-#include "apps/lib/export/core/renamed_field_warning.h"
+#include "apps/lib/export/core/renamed_fields.h"
 #include "apps/lib/input/json/json_splitter.h"
 
 #include <weir/export/export.h>
@@ -84,7 +84,7 @@ class DecodedBatch {
   std::unique_ptr<Typed> typed_;  // null without types
   const ExportOptions& options_;
   const bool keys_identify_rows_;
-  RenamedFieldWarning renamed_fields_;
+  RenamedFields renamed_fields_;
   internal::KeyShiftWatch key_shifts_;
   TextArena arena_;
   JsonSplitter splitter_{arena_};

@@ -366,6 +366,13 @@ std::optional<Timestamp> as_milliseconds(std::string_view text) {
       time >= 253'402'300'800'000) {
     return std::nullopt;
   }
+  // As milliseconds, these are some months of 1976.
+  if (time >= 198'001'010'000 && time < 210'000'000'000 &&
+      internal::parse_iso_8601(fmt::format("{}-{}-{}T{}:{}", text.substr(0, 4), text.substr(4, 2),
+                                           text.substr(6, 2), text.substr(8, 2),
+                                           text.substr(10)))) {
+    return std::nullopt;
+  }
   if (time < 4'102'444'800'000) {
     return time;
   }

@@ -28,7 +28,8 @@ enum class Rounding : std::uint8_t { kReject, kAllow };
 
 // The time of a number without a unit, if it is plausible as milliseconds: from March 1973 to the
 // end of 2099, which as microseconds are the first seven weeks of 1970. Later times count only if
-// they look like a stand-in for "never": in the year 9999, or at the turn of a year.
+// they look like a stand-in for "never": in the year 9999, or at the turn of a year. A
+// number that is also a time in digits, YYYYMMDDhhmm, does not count.
 std::optional<Timestamp> as_milliseconds(std::string_view text);
 
 // Appends a value in the text format of COPY. Errors: kInvalidRecord; part of it may have been

@@ -241,31 +241,13 @@ Cell RowMapper::cell_of(std::size_t column, const ExportField& field, const Expo
     case ColumnKind::kInterval:
     case ColumnKind::kLocalTime:
     case ColumnKind::kTime:
-      return time_cell(column, source.converted().member.value);
+      return {&source.converted().member.value};
     case ColumnKind::kArray:
       return {&source.converted().member.value,
               field.schema_format == SchemaFormat::kAvro ? CellForm::kHexObject : CellForm::kText};
     default:
       return {&member.value};
   }
-}
-
-Cell RowMapper::time_cell(std::size_t column, const ExportValue& converted) {
-  if (has_warned_of_unit_[column]) {
-    return {&converted};
-  }
-  const Column& target = layout_.columns[column];
-  const bool has_date = target.kind == ColumnKind::kDate || target.kind == ColumnKind::kTimestamp ||
-                        target.kind == ColumnKind::kLocalTimestamp;
-  if (has_date && as_milliseconds(converted.text)) {
-    has_warned_of_unit_[column] = true;
-    WEIR_WARN(
-        "column {} gets numbers without a unit, such as {}, which are taken as milliseconds "
-        "since 1970. If they have another unit, its times are wrong; send ISO 8601, name the "
-        "unit in a schema, or use a bigint column",
-        json_string(target.name), converted.text);
-  }
-  return {&converted};
 }
 
 // The text of a time has one number of fractional digits for each unit.
@@ -336,43 +318,44 @@ void RowMapper::bind_metadata(const ExportRecord& record) {
 }
 
 // A key that is an object fills the primary key by its members' names.
-Cell RowMapper::key_cell(std::size_t column, const ExportField& key) {
+Result<Cell> RowMapper::key_cell(std::size_t column, const ExportField& key) {
   const Column& target = layout_.columns[column];
   const bool is_only_column = key_columns_.size() == 1;
   if (key.whole.kind != ExportValue::Kind::kObject) {
     return is_only_column && !key.members.empty() ? cell_of(column, key, key.members[0]) : Cell();
   }
   if (metadata_[kKey] || (is_only_column && target.kind == ColumnKind::kJson)) {
-    return {&key.whole};
+    return Cell{&key.whole};
   }
   const auto member = std::ranges::find_if(
       key.members, [&](const ExportMember& one) { return is_member_for(one.name, target); });
-  if (!has_warned_of_key_ && key.members.size() > key_columns_.size()) {
-    warn_of_unused_members(key);
+  if (!options_.allow_partial_key && key.members.size() > key_columns_.size()) {
+    WEIR_TRY(check_key_members(key));
   }
   return member != key.members.end() ? cell_of(column, key, *member) : Cell();
 }
 
-void RowMapper::warn_of_unused_members(const ExportField& key) {
+Status RowMapper::check_key_members(const ExportField& key) const {
   const auto unused = std::ranges::find_if(key.members, [this](const ExportMember& member) {
     return member.value.kind != ExportValue::Kind::kNull &&
            std::ranges::none_of(key_columns_, [&](std::size_t column) {
              return is_member_for(member.name, layout_.columns[column]);
            });
   });
-  if (unused != key.members.end()) {
-    has_warned_of_key_ = true;
-    WEIR_WARN(
-        "the key's member {} is not in the table's primary key, so keys that differ only in it "
-        "replace and delete each other's row; if such keys exist, add it to the primary key",
-        json_string(unused->name.substr(0, kIdentifierBytesMax)));
+  if (unused == key.members.end()) {
+    return {};
   }
+  return Error(Errc::kInvalidRecord,
+               fmt::format("the key's member {} is not in the table's primary key, so keys that "
+                           "differ only in it would replace and delete each other's row; add it to "
+                           "the primary key, or use --allow-partial-key",
+                           json_string(unused->name.substr(0, kIdentifierBytesMax))));
 }
 
 Status RowMapper::bind_key(const ExportField& key) {
   for (const std::size_t column : key_columns_) {
     const Column& target = layout_.columns[column];
-    const Cell cell = key_cell(column, key);
+    WEIR_TRY_ASSIGN(const Cell cell, key_cell(column, key));
     if (is_upsert() && is_null_cell(cell)) {
       return key_error(target, key, "an upsert needs it from the record's key, which lacks it");
     }

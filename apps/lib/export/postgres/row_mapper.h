@@ -43,13 +43,12 @@ class RowMapper {
   std::vector<NewColumn> metadata_columns(const ExportRecord& record) const;
   // `member` is an element of `field.members`.
   Cell cell_of(std::size_t column, const ExportField& field, const ExportMember& member);
-  Cell time_cell(std::size_t column, const ExportValue& converted);
   void bind_metadata(const ExportRecord& record);
   Result<bool> bind_members(const ExportField& value);
-  Cell key_cell(std::size_t column, const ExportField& key);
+  Result<Cell> key_cell(std::size_t column, const ExportField& key);
   Status bind_key(const ExportField& key);
   void warn_of_mixed_units(std::size_t column, std::string_view time);
-  void warn_of_unused_members(const ExportField& key);
+  Status check_key_members(const ExportField& key) const;
 
   const PostgresDestinationOptions& options_;
   TableLayout layout_;
@@ -62,7 +61,6 @@ class RowMapper {
   std::array<ExportValue, 4> metadata_values_;
   std::vector<bool> has_warned_of_unit_ = std::vector<bool>(layout_.columns.size());
   std::vector<std::size_t> time_units_ = std::vector<std::size_t>(layout_.columns.size());
-  bool has_warned_of_key_ = false;
 };
 
 }  // namespace weir::exporting

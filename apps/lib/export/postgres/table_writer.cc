@@ -172,12 +172,12 @@ Status TableWriter::finish_copy() {
   } else if (is_staged()) {
     WEIR_TRY_ASSIGN(discarded, append_staged(connection_, table_, mapper_->layout(), rows_));
   }
-  if (discarded > 0 && !std::exchange(has_warned_of_discards_, true)) {
-    WEIR_WARN(
-        "a trigger or a policy of table {} discarded {} of {} records, which still count as "
-        "exported. If that is not intended, correct it and export the topic again. This warning "
-        "is not repeated",
-        table_.text(), discarded, rows_.count);
+  if (discarded > 0 && !options_.allow_discards) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("a trigger or a policy of table {} discarded {} of {} records, so none "
+                    "of them is committed; correct it, or use --allow-discards",
+                    table_.text(), discarded, rows_.count));
   }
   return {};
 }

@@ -63,7 +63,6 @@ class TableWriter {
   bool has_stage_ = false;
   bool has_changed_tables_ = false;  // under the present savepoint
   bool has_added_columns_ = false;
-  bool has_warned_of_discards_ = false;
   std::size_t dead_staged_rows_ = 0;
   std::size_t records_max_ = SIZE_MAX;
 

@@ -90,6 +90,8 @@ struct ExportOptions {
   /// Whether to export the topic from its start if the stored position belongs to another topic
   /// with the same name, or to records that the log has lost.
   bool accept_new_topic = false;
+  /// Whether a Protobuf field may get another name, under which its later values are exported.
+  bool allow_renamed_fields = false;
 
   /// The longest pause after a retriable error. The pause starts at 50 ms and doubles.
   Duration retry_backoff_max = std::chrono::seconds(10);

@@ -35,6 +35,12 @@ struct PostgresDestinationOptions {
   NewMembers new_members = NewMembers::kAdd;  ///< What happens to a member without a column.
   /// Whether a column may round or truncate a value. Otherwise such a record does not fit.
   bool allow_rounding = false;
+  /// Whether the primary key may lack a member of the record's key, so that keys which differ only
+  /// in it share a row. Otherwise such a record does not fit.
+  bool allow_partial_key = false;
+  /// Whether a record that a trigger or a policy discards counts as exported. Otherwise the export
+  /// stops.
+  bool allow_discards = false;
   /// The prefix of the columns `key`, `partition`, `offset` and `timestamp`.
   std::string metadata_prefix = "_";
   /// How long written records may wait for their commit.

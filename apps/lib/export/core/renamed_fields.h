@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/export/export.h>
 #include <weir/state/schemas/record_converter.h>
 
 #include <set>
@@ -7,12 +8,12 @@
 
 namespace weir::exporting {
 
-// Warns if a number of a Protobuf message gets another name, which fills another column.
+// Notices if a number of a Protobuf message gets another name, which fills another column.
 // Bounds: 2,000 names; further ones are compared with those, but not kept.
-class RenamedFieldWarning {
+class RenamedFields {
  public:
-  // Requires: the schema is Protobuf.
-  void observe(const std::string& topic, const WriterSchema& schema);
+  // Requires: the schema is Protobuf. Errors: kInvalidConfig for a new name, unless it is allowed.
+  Status observe(const ExportOptions& options, const WriterSchema& schema);
 
   // ExportPosition::protobuf_fields.
   const std::set<std::string>& fields() const { return fields_; }
