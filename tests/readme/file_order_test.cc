@@ -72,6 +72,35 @@ TEST(Spool, KeepsExtremeTimesNullsAndHeadersAcrossChunks) {
   }
 }
 
+TEST(Spool, ReusesItsFileWhileAnotherSpoolKeepsRecordsInIt) {
+  const auto space = std::make_shared<weir::main_program::SpoolSpace>();
+  space->memory_bytes = SIZE_MAX / 2;  // so that every chunk goes to the file
+  const std::string text(3'000, 'v');
+  const auto value_at = [&](std::int64_t i) {
+    return std::to_string(i) + text.substr(0, static_cast<std::size_t>(i * 37 % 3'000));
+  };
+  const auto has_value = [&](Spool& spool, std::int64_t i) {
+    weir::RecordBlock block;
+    return spool.read(weir::Offset(i), block).ok() &&
+           block.records.at(0).value.view() == value_at(i);
+  };
+  Spool kept(space);
+  Spool passing(space);
+  for (std::int64_t i = 0; i < 10'000; ++i) {
+    ASSERT_TRUE(passing.append({{}, weir::ByteView(value_at(i)), kStart, {}}).ok());
+    if (i % 1'000 == 0) {
+      ASSERT_TRUE(kept.append({{}, weir::ByteView(value_at(i / 1'000)), kStart, {}}).ok());
+      ASSERT_TRUE(has_value(kept, i / 1'000));
+    }
+    if (i >= 200 && i % 50 == 0) {
+      ASSERT_TRUE(has_value(passing, i - 200));
+      passing.drop_before(weir::Offset(i - 200));
+    }
+  }
+  EXPECT_TRUE(has_value(kept, 0) && has_value(kept, 9));
+  EXPECT_LT(space->file->size().value(), 1'000'000U);  // of 15 MB, at most 400 KB were unread
+}
+
 TEST(OrderedOutput, MergesPartitionsByTimeAndKeyAndStopsWhenAsked) {
   std::mt19937 random(94);           // NOLINT(cert-msc32-c,cert-msc51-cpp): seeded on purpose
   std::vector<Spool> partitions(4);  // the last stays empty

@@ -93,12 +93,11 @@ Status Spool::seal() {
     if (space_->file == nullptr) {
       WEIR_TRY_ASSIGN(space_->file, cli::open_unlinked_file());
     }
-    chunk.position = space_->file_chunks == 0 ? 0 : space_->file_end;
+    chunk.position = space_->extents.take(bytes.size());
     if (Status written = space_->file->write_at(chunk.position, bytes); !written.ok()) {
+      space_->extents.release(chunk.position, bytes.size());
       return std::move(written).error().with_context("keep records under TMPDIR");
     }
-    space_->file_end = chunk.position + bytes.size();
-    ++space_->file_chunks;
   }
   chunks_.push_back(std::move(chunk));
   sealed_end_ = end_;
@@ -148,7 +147,7 @@ Result<std::size_t> Spool::read(Offset from, RecordBlock& block,
 void Spool::drop_before(Offset offset) {
   for (; !chunks_.empty() && chunks_.front().end <= offset.value(); chunks_.pop_front()) {
     if (chunks_.front().bytes == nullptr) {
-      --space_->file_chunks;
+      space_->extents.release(chunks_.front().position, chunks_.front().size);
     } else {
       space_->memory_bytes -= chunks_.front().size;
     }

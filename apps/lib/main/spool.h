@@ -1,5 +1,7 @@
 #pragma once
 
+#include "apps/lib/main/file_extents.h"
+
 #include <weir/operators/internal/exact_time.h>
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/record.h>
@@ -17,14 +19,13 @@ namespace weir::main_program {
 struct SpoolSpace {
   std::size_t memory_bytes = 0;
   std::shared_ptr<File> file;  // null until the memory is full
-  std::uint64_t file_end = 0;
-  std::size_t file_chunks = 0;  // the file is reused when it has none
+  FileExtents extents;
 };
 
 // Records at consecutive offsets from 0, for the time of one run.
 //
 // Bounds:    a chunk of 64 KiB, and cli::sort_buffer_bytes() for all spools of a space. Further chunks
-//            go to an unlinked file under TMPDIR.
+//            go to an unlinked file under TMPDIR, where they replace those that were dropped.
 // Errors:    those of that file.
 // Threading: the spools of a space are used by one thread at a time.
 class Spool {
