@@ -14,6 +14,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <new>
 #include <optional>
 #include <poll.h>
 #include <sys/eventfd.h>
@@ -37,8 +38,12 @@ void remove_scratch_at_exit() {
   constexpr int kAttemptsMax = 10;
   const char* const path = g_scratch_owner == ::getpid() ? g_scratch_path.load() : nullptr;
   for (int i = 0; path != nullptr && i < kAttemptsMax && ::access(path, F_OK) == 0; ++i) {
-    std::error_code ignored;
-    std::filesystem::remove_all(path, ignored);
+    try {
+      std::error_code ignored;
+      std::filesystem::remove_all(path, ignored);
+    } catch (const std::bad_alloc&) {  // which can be why the process ends
+      ::rmdir(path);
+    }
   }
 }
 
@@ -109,7 +114,8 @@ class WatchedScratch final : public Scratch {
     }
     WEIR_TRY_ASSIGN(path_, directory_.emplace().create("weir-files"));
     g_scratch_path = path_.c_str();
-    [[maybe_unused]] static const int registered = std::atexit(remove_scratch_at_exit);
+    [[maybe_unused]] static const int registered =
+        std::atexit(remove_scratch_at_exit) + std::at_quick_exit(remove_scratch_at_exit);
     thread_ = std::thread([this] { watch(); });
     return {};
   }
