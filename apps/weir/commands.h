@@ -81,7 +81,8 @@ struct ProduceOptions {
   std::vector<std::string> key_fields;
   std::optional<std::string> timestamp_field;
   std::string key_format;  // a type layout; empty: the key's text
-  FileFormat format;       // without input_format and null_markers
+  bool keeps_order = false;
+  FileFormat format;  // without input_format and null_markers
 
   // The fields of the key, then that of the timestamp.
   std::vector<std::string> named_fields() const {

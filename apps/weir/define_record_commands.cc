@@ -113,6 +113,8 @@ void define_produce(CommandLine& line) {
           "with csv and parquet, each row becomes a JSON object"),
       {"text", "json", "fields", "csv", "parquet"});
   add_field_options(command, options);
+  command.add_flag("--as-written", options.keeps_order,
+                   "Keep the order of the lines, instead of sorting files by --timestamp-field");
   command.add_flag("--parse-key", options.parse_key, "Read each line as KEY SEPARATOR VALUE");
   command
       .add_option(

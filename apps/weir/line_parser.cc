@@ -38,7 +38,7 @@ bool names_csv_columns(const FileFormat& format) {
 
 bool has_csv_options(const FileFormat& format) {
   return !format.delimiter.empty() || !format.decimal_mark.empty() || !format.quote.empty() ||
-         names_csv_columns(format) || !format.round.empty();
+         names_csv_columns(format) || !format.round.empty() || !format.totals_row.empty();
 }
 
 bool has_csv_name(const ProduceOptions& options, const std::string& path) {
@@ -99,7 +99,8 @@ Status LineParser::check_field_options(const std::string& path) const {
   }
   if (!reads_csv_ && has_csv_options(options_.format)) {
     return Error(Errc::kInvalidArgument,
-                 "--columns, --quote, --round, --delimiter and --decimal-mark apply to CSV; add "
+                 "--totals-row, --columns, --quote, --round, --delimiter and --decimal-mark apply "
+                 "to CSV; add "
                  "--input-format csv");
   }
   if (!options_.format.round.empty() && !options_.schemas.is_used()) {

@@ -8,10 +8,12 @@
 #include "apps/lib/input/parquet_input.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/held_records.h"
 #include "apps/weir/line_parser.h"
 #include "apps/weir/written_offsets.h"
 
 #include <weir/log/producer.h>
+#include <weir/operators/internal/time_unit.h>
 #include <weir/operators/task_time.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -121,15 +123,7 @@ class ProduceRun {
     if (options_.file != "-" || ::isatty(STDIN_FILENO) == 0) {  // not over typed input
       progress.emplace(common_, counted("records", [this] { return totals_.records.load(); }));
     }
-    for (const std::string& path : paths) {
-      WEIR_TRY(&path == &paths.front() ? Status() : open(path));
-      notices_.set_file(path == options_.file ? "" : input_->name());
-      WEIR_TRY(send_file(backfill, path));
-      if (!input_->at_end()) {
-        break;
-      }
-      earlier_bytes_ += input_->position();
-    }
+    WEIR_TRY(needs_whole_input() ? hold_and_send(backfill, paths) : read_files(backfill, paths));
     WEIR_TRY(producer.flush());
     if (order_.has_value()) {
       order_->finish();
@@ -147,6 +141,49 @@ class ProduceRun {
   }
 
  private:
+  // Whether files are sorted, or a later row can raise a doubt about the earlier ones.
+  bool needs_whole_input() const {
+    return !is_pipe_ &&
+           (options_.timestamp_field || parser_.reads_csv() || !options_.format.time_zone.empty());
+  }
+
+  Status read_files(Backfill& backfill, const std::vector<std::string>& paths) {
+    for (const std::string& path : paths) {
+      WEIR_TRY(&path == &paths.front() ? Status() : open(path));
+      file_names_.push_back(path == options_.file ? "" : input_->name());
+      notices_.set_file(file_names_.back());
+      WEIR_TRY(send_file(backfill, path));
+      if (!input_->at_end()) {
+        return held_ ? Error(Errc::kClosed, "a signal interrupted the input") : Status();
+      }
+      earlier_bytes_ += input_->position();
+    }
+    return {};
+  }
+
+  Status hold_and_send(Backfill& backfill, const std::vector<std::string>& paths) {
+    held_.emplace(options_.timestamp_field && !options_.keeps_order
+                      ? HeldRecords::Order::kByTimestamp
+                      : HeldRecords::Order::kAsAdded);
+    if (const Status read = read_files(backfill, paths); !read.ok()) {
+      return Error(read.error().code(), read.error().message() + ". Nothing was written");
+    }
+    const double bytes_per_record =
+        static_cast<double>(earlier_bytes_) / static_cast<double>(held_->size() + 1);
+    double read_bytes = 0;
+    std::uint64_t file = file_names_.size() - 1;
+    return std::move(*held_).drain([&](const ParsedLine& parsed) -> Status {
+      if (is_stopped_) {
+        return Error(Errc::kClosed, "a signal interrupted the command");
+      }
+      if (std::exchange(file, parsed.file) != parsed.file) {
+        notices_.set_file(file_names_[file]);
+      }
+      read_bytes += bytes_per_record;
+      return write(backfill, parsed, static_cast<std::uint64_t>(read_bytes));
+    });
+  }
+
   Status open(const std::string& path) {
     WEIR_TRY_ASSIGN(std::unique_ptr<InputFile> input, open_input(path, options_.format));
     const MutexLock lock(mutex_);
@@ -260,11 +297,25 @@ class ProduceRun {
   }
 
   void check_time(Timestamp time, std::uint64_t line) {
-    if (time < std::exchange(last_time_, time) && !std::exchange(has_warned_of_times_, true)) {
+    if (time < std::exchange(last_time_, time) && !options_.keeps_order &&
+        !std::exchange(has_warned_of_times_, true)) {
       notices_.warn(fmt::format(
-          "{}: the time goes back to {}, so an application can drop such records as late; sort the "
-          "input, or write it with the program's --load, which sorts it",
+          "{}: the time goes back to {}, so such records can be late for an application; sort the "
+          "input, or write it from a file with --timestamp-field, which sorts it",
           notices_.place(line), event_time_text(time)));
+    }
+  }
+
+  // A number has no unit, unless --time-unit gives it one.
+  void check_unit(Timestamp time, std::uint64_t line) {
+    if (!options_.timestamp_field || std::exchange(has_checked_unit_, true) ||
+        !options_.format.time_unit.empty()) {
+      return;
+    }
+    if (const std::string_view unit = internal::likely_time_unit(time, time); !unit.empty()) {
+      notices_.doubt(line, fmt::format("the time {} looks like {}, not like milliseconds; set "
+                                       "--time-unit to s, ms, us or ns, or --date-format",
+                                       time, unit));
     }
   }
 
@@ -272,23 +323,39 @@ class ProduceRun {
   Status send_record(Backfill& backfill, const LineReader::Line& line,
                      const Result<log::ProducerRecord>& record) {
     if (record.ok()) {
-      WEIR_TRY(keep_order(backfill, *record, line.number));
+      check_unit(record->timestamp, line.number);
     }
-    const Status sent =
-        record.ok() ? backfill.send(*record, earlier_bytes_ + input_->position()) : record.status();
-    if (!sent.ok()) {
-      const Errc code = sent.error().code();
-      const bool of_the_line = code == Errc::kRecordTooLarge || code == Errc::kInvalidRecord ||
-                               code == Errc::kInvalidTimestamp ||
-                               (code == Errc::kUnknownTopic && parser_.reads_partitions());
-      return of_the_line ? refuse(line, sent.error().message()) : sent;
+    if (!notices_.certainty().ok()) {
+      return notices_.certainty();
+    }
+    if (!record.ok()) {
+      return refuse_or_fail(line.number, record.error());
+    }
+    const ParsedLine parsed{*record, file_names_.size() - 1, line.number, line.text.size()};
+    return held_ ? held_->add(parsed)
+                 : write(backfill, parsed, earlier_bytes_ + input_->position());
+  }
+
+  Status write(Backfill& backfill, const ParsedLine& parsed, std::uint64_t read_bytes) {
+    WEIR_TRY(keep_order(backfill, parsed.record, parsed.line));
+    if (const Status sent = backfill.send(parsed.record, read_bytes); !sent.ok()) {
+      return refuse_or_fail(parsed.line, sent.error());
     }
     ++totals_.records;
-    totals_.bytes += line.text.size();
+    totals_.bytes += parsed.text_bytes;
     return {};
   }
 
+  Status refuse_or_fail(std::uint64_t line, const Error& error) {
+    const Errc code = error.code();
+    const bool of_the_line = code == Errc::kRecordTooLarge || code == Errc::kInvalidRecord ||
+                             code == Errc::kInvalidTimestamp ||
+                             (code == Errc::kUnknownTopic && parser_.reads_partitions());
+    return of_the_line ? refuse({.text = {}, .number = line}, error.message()) : Status(error);
+  }
+
   Status refuse(const LineReader::Line& line, std::string_view why) {
+    WEIR_TRY(Status(notices_.certainty()));
     say("{}: {} was not written: {}\n", kProgram, notices_.place(line.number), why);
     ++totals_.refused;
     return {};
@@ -302,7 +369,10 @@ class ProduceRun {
   const bool chooses_partitions_;
   Mutex mutex_;  // held to replace input_, and for the signal's thread to use it
   std::unique_ptr<InputFile> input_;
-  bool is_stopped_ WEIR_GUARDED_BY(mutex_) = false;
+  std::atomic<bool> is_stopped_{false};
+  std::vector<std::string> file_names_;  // for messages
+  std::optional<HeldRecords> held_;
+  bool has_checked_unit_ = false;
   std::uint64_t earlier_bytes_ = 0;  // of the files before input_
   Admin* admin_ = nullptr;
   log::Producer* producer_ = nullptr;

@@ -145,7 +145,7 @@ UserTopics user_topics(const Topology& topology) {
       topics.lookup_joins.push_back(lookup_join_text(plan, node));
     }
     if (node.windows != nullptr && node.windows->shape->calendar.has_value()) {
-      topics.time_zone = node.windows->shape->calendar->zone_name();
+      topics.time_zones.emplace(node.windows->shape->calendar->zone_name());
     }
   }
   add_order(staged.plan(), order, topics);

@@ -86,6 +86,6 @@ class BadInput(Case):
         self.assertIn("ann: booked Paris", self.embedded("chat_backend", "bob\nann to Paris\n").stdout)
 
     def test_a_rule_cannot_look_back_beyond_the_history(self):
-        self.run_program("fraud_rules", "--read", "rules=-", code=1,
+        self.run_program("fraud_rules", "--read", "rules=-", "--empty-topic", "payments", code=1,
                          stdin=b"name,limit,minutes,at\nweek,100,10080,2026-03-02T08:00:00Z\n")
         self.assertIn("rule week is longer than the history", self.stderr)

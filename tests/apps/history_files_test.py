@@ -174,8 +174,9 @@ class Times(JobCase):
         self.assertEqual(self.values("daily", text, "--time-zone", "Europe/Berlin"),
                          [window("01T23", 1), window("02T23", 2)])
         self.assertEqual(self.stderr, "")
-        self.assertEqual(self.values("daily", text), [window("02T23", 3)])
-        self.assert_said("in.csv:2: column at", "UTC is assumed; set --time-zone", "Europe/Berlin")
+        self.assertEqual(self.values("daily", text), [window("01T23", 1), window("02T23", 2)])
+        self.assertEqual(self.stderr, "")
+        self.assertEqual(self.values("daily", text, "--time-zone", "UTC"), [window("02T23", 3)])
         self.values("daily", text, "--time-zone", "Berlin", code=2)
         self.assert_said("unknown time zone 'Berlin'")
 
@@ -450,8 +451,11 @@ class AsAService(JobCase):
         orders = "in=" + self.file("in.csv", HEADER + f"1001,1,{EIGHT}\n7,1,{EIGHT}\n")
         expected = [("1001", "Leeds"), ("7", "York")]
         self.assertEqual(self.rows("cities", "--read", "shops=" + shops, orders, "--key", "shops=id"), expected)
-        self.assertEqual(self.rows("cities", "--read", orders), [("1001", "unknown"), ("7", "unknown")])
-        self.assert_said("topic shops is empty", "2 records found no row in the join '", "' with topic shops")
+        self.assertEqual(self.rows("cities", "--read", orders, code=2), [])
+        self.assert_said("--read shops=FILE", "--empty-topic shops")
+        self.assertEqual(self.rows("cities", "--read", orders, "--empty-topic", "shops"),
+                         [("1001", "unknown"), ("7", "unknown")])
+        self.assert_said("2 records found no row in the join '", "' with topic shops")
         self.assert_fails(2, "--key shops=MEMBER", program="cities", arguments=("--load", "shops=" + shops))
         self.run_program("cities", "--load", "shops=" + shops, orders, "--key", "shops=id", "--partitions", "4")
         self.run_program("cities", "--until-end")
@@ -521,10 +525,10 @@ class AsAService(JobCase):
         self.run_program("hourly", "--finish")
         self.assertEqual(sum(int(value.split()[1]) for _, value in set(self.stored())), 47)
 
-    def test_produce_warns_once_of_decreasing_times(self):
+    def test_produce_warns_once_of_decreasing_times_in_a_pipe(self):
         self.weir("topic", "create", "in", "--config", "retention.ms=-1")
-        path = self.file("in.csv", sales((1, "10:00:00"), (1, "10:00:00"), (1, "08:00:00"), (1, "07:00:00")))
-        self.weir("produce", "in", path, "--timestamp-field", "at")
+        text = sales((1, "10:00:00"), (1, "10:00:00"), (1, "08:00:00"), (1, "07:00:00"))
+        self.weir("produce", "in", "--input-format", "csv", "--timestamp-field", "at", stdin=text.encode())
         self.assert_said("line 4: the time goes back to 2026-03-02T08:00:00")
         self.assertEqual(self.stderr.count("goes back"), 1)
 

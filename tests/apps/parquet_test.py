@@ -135,6 +135,14 @@ class Reading(ParquetCase):
             self.assertEqual(self.bars(self.save(query), code=1), b"")
             self.assertRegex(self.stderr, message)
 
+    def test_a_load_writes_nothing_if_a_row_is_too_large(self):
+        path = self.save(f"SELECT * REPLACE (if(note = 'unused 2000', repeat('x', 3000000), symbol) AS symbol) "
+                         f"FROM ({trades()})")
+        self.weir("topic", "create", "trades")
+        self.run_program("price_bars", "--load", path, code=1)
+        self.assertIn("rows.parquet:2001: its record has 3000", self.stderr)
+        self.assertEqual(self.weir("consume", "trades"), b"")
+
     def test_protobuf_and_avro_values(self):
         rows = ticks(200)
         self.file("ticks.json", json.dumps(rows).encode())

@@ -98,7 +98,7 @@ class Tables(ReaderCase):
         self.assertEqual(self.produced(path, "--key-field", "text", code=2), [])
         self.members("forms", "text", text, code=1)
         self.assert_said("in:2: ", "whole rows", "--quote none")
-        self.members("forms", "text", text.replace("\t", ","))
+        self.members("forms", "text", text.replace("\t", ","), code=1)
         self.assert_said("whole rows")
         self.assertEqual(self.members("forms", "text", 'text\tco_gt\nsingle 12"\t1\n'), names[2:])
 
@@ -106,7 +106,6 @@ class Tables(ReaderCase):
         self.assertEqual(self.members("forms", "text", 'text\tco_gt\n"Heroes"\t1\n'), ["Heroes"])
         self.assert_said("in:2: ", "loses the quotation marks")
         self.assertEqual(self.members("forms", "text", 'text\tco_gt\n"x\n\ty"\t1\n'), ["x\n\ty"])
-        self.assert_said("whole rows")
         self.members("forms", "co_gt", 'text,co_gt\na,""\n"",1\n')
         self.assert_said("in:3: ", '"" is read as null')
 

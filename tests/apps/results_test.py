@@ -76,10 +76,13 @@ class PrintedCsv(ResultsCase):
         self.assertEqual(self.weir("consume", "out", "--from-beginning", "--print-key").decode(),
                          f"{first}\t{second}\t1\n")
 
-    def test_a_window_on_invented_times_is_reported(self):
+    def test_a_window_on_rows_without_times_is_refused(self):
         for arguments in (["--read"], ["--finish", "--load"]):
-            self.job("untimed", SALES, *arguments)
+            self.assertEqual(self.job("untimed", SALES, *arguments, code=2), b"")
             self.assertIn("store 'hours' uses event time, but the rows of topic in have none", self.stderr)
+        self.assertFalse(os.path.exists(self.data) and os.listdir(self.data))
+        windows = self.job("untimed", SALES, "--row-time", "clock", "--read").splitlines()
+        self.assertEqual(sum(int(line.split()[-1]) for line in windows), len(SALES))
 
     def test_integer_keys_sessions_and_no_results(self):
         header = ["key", "window_start", "window_end", "value"]

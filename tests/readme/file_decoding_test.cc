@@ -163,8 +163,12 @@ TEST_F(FileDecoding, ParallelBatchesGiveTheValuesAndWarningsOfOneReader) {
     std::ofstream(path()) << text;
     weir::FileFormat format;
     format.time_zone = round % 4 < 2 ? "" : "Europe/Berlin";
+    format.repeated_hour = round % 8 < 6 ? "later" : "";
     const Texts expected = transcript(format, SIZE_MAX, nullptr);
-    ASSERT_EQ(expected.back(), "end");
+    // Without the option, the order of the rows is in doubt, and both readers stop at one line.
+    const bool is_in_doubt =
+        format.repeated_hour.empty() && expected.back().contains("--repeated-hour");
+    ASSERT_TRUE(expected.back() == "end" || is_in_doubt) << expected.back();
     ASSERT_EQ(transcript(format, 1 + below(1000), &plain_lines), expected) << "round " << round;
   }
   EXPECT_GT(plain_lines, 1000);

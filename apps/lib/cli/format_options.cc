@@ -33,8 +33,10 @@ std::vector<CLI::Option*> add_format_options(CLI::App& command, FileFormat& form
   };
   return {
       add("--time-zone", format.time_zone, "ZONE",
-          "Zone of the times without an offset, such as Europe/Berlin (default: UTC, with a "
-          "warning)"),
+          "Zone of the times without an offset, such as Europe/Berlin (default: that of the "
+          "program's windows, or UTC)"),
+      add("--repeated-hour", format.repeated_hour, "earlier|later",
+          "Which time is meant if the clocks show it twice (default: by the order of the rows)"),
       add("--date-format,--time-format", format.date_format, "FORMAT",
           "Dates and times: mdy, dmy, ymd or a strptime pattern (default: detected)"),
       add("--time-unit", format.time_unit, "s|ms|us|ns|spreadsheet",
@@ -46,6 +48,8 @@ std::vector<CLI::Option*> add_format_options(CLI::App& command, FileFormat& form
           "Decimal mark of CSV (default: detected)"),
       add("--quote", format.quote, "none|rfc4180",
           "Quoting of CSV; both keep the blanks around fields and the marks for spreadsheets"),
+      add("--totals-row", format.totals_row, "skip|data",
+          "Whether to read a last row of CSV with a label such as Total (default: refuse a sum)"),
       add("--comment", format.comment, "TEXT", "Skip the lines that start with this text"),
       add("--round", format.round, "half-even|half-up|down",
           "Round the numbers that have more places than their decimal type (default: refuse them)"),
@@ -73,6 +77,9 @@ Status check_format(const FileFormat& format) {
   WEIR_TRY(check_choice("--decimal-mark", format.decimal_mark, {"point", "comma"}));
   WEIR_TRY(check_choice("--time-unit", format.time_unit, {"s", "ms", "us", "ns", "spreadsheet"}));
   WEIR_TRY(check_choice("--quote", format.quote, {"none", "rfc4180"}));
+  WEIR_TRY(check_choice("--totals-row", format.totals_row, {"skip", "data"}));
+  WEIR_TRY(check_choice("--repeated-hour", format.repeated_hour, {"earlier", "later"}));
+  WEIR_TRY(check_choice("--row-time", format.row_time, {"clock"}));
   WEIR_TRY(check_choice("--round", format.round, {"half-even", "half-up", "down"}));
   if (!format.records.empty() && !format.records.starts_with('/')) {
     return Error(Errc::kInvalidArgument,

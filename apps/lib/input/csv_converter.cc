@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -54,6 +55,20 @@ bool is_total_row(const CsvRecordView& record) {
   return !is_digit(label.front()) && std::ranges::any_of(kLabels, [&](std::string_view total) {
     return std::ranges::equal(label, total, is_same_letter);
   });
+}
+
+// As if it had no quoted fields.
+void append_cells(std::string_view line, char separator, std::vector<std::string_view>& cells) {
+  for (const auto part : std::views::split(line, separator)) {
+    std::string_view cell(part);
+    cell.remove_prefix(std::min(cell.find_first_not_of(' '), cell.size()));
+    if (!cell.empty() || separator != ' ') {
+      cells.push_back(cell.substr(0, cell.find_last_not_of(' ') + 1));
+    }
+  }
+  if (line.empty()) {
+    cells.emplace_back();
+  }
 }
 
 // Some programs omit the empty fields at the end of a row.
@@ -154,10 +169,11 @@ Status CsvConverter::read_header(const CsvHead& head) {
     names_.pop_back();
   }
   if (options_.values.fields.empty() && options_.format.columns.empty() &&
-      std::ranges::any_of(names_, looks_like_value)) {
-    notices_->warn("headers", header_.line,
-                   "read as the header, although it looks like data: " + shown_cells(names_) +
-                       "; if it is data, name the columns with --columns");
+      std::ranges::any_of(names_, looks_like_value) &&
+      std::ranges::none_of(names_,
+                           [this](const std::string& name) { return is_known_name(name); })) {
+    return header_error("the first row can be the header or data: " + shown_cells(names_) +
+                        "; name the columns with --columns, which skips a row with those names");
   }
   for (std::size_t i = 0; i < names_.size(); ++i) {
     if (names_[i].empty()) {
@@ -355,10 +371,14 @@ Status CsvConverter::check_cells(const CsvRecordView& record) const {
                                      ? ""
                                      : "; if the file quotes no fields, pass --quote none"));
   }
-  const auto is_indented = [](std::string_view cell) {
-    return cell.find("\n\t") != std::string_view::npos;
+  // Tabs are rare in text, except to indent it.
+  const auto is_indented = [](std::string_view cell) { return cell.contains("\n\t"); };
+  const auto has_rows = [this](std::string_view cell) {
+    return cell.find_first_of("\r\n") != std::string_view::npos &&
+           std::cmp_greater_equal(std::ranges::count(cell, '\t') + 1, names_.size());
   };
-  if (separator_ == '\t' && has_quoted_rows(record) &&
+  if (separator_ == '\t' && may_have_quoted_rows(record) &&
+      std::ranges::any_of(record.fields, has_rows) &&
       std::ranges::none_of(record.fields, is_indented)) {
     return Error(Errc::kInvalidArgument, kQuotedRows);
   }
@@ -379,18 +399,42 @@ Status CsvConverter::check_cells(const CsvRecordView& record) const {
   return {};
 }
 
-// Two stray quotation marks join the rows between them. Commas are common in text, but tabs are not.
-bool CsvConverter::has_quoted_rows(const CsvRecordView& record) const {
-  if (record.last_line <= record.line || names_.size() == 1 || !options_.format.quote.empty()) {
+inline bool CsvConverter::may_have_quoted_rows(const CsvRecordView& record) const {
+  return record.last_line > record.line && names_.size() > 1 && options_.format.quote.empty();
+}
+
+// Whether these cells have the number and the types of a row.
+bool CsvConverter::is_plausible_row(const std::vector<std::string_view>& cells,
+                                    std::size_t cells_min) const {
+  const auto fits = [&](const Member& member) {
+    if (member.index >= cells.size() || is_null(cells[member.index])) {
+      return member.empty != Empty::kRefused;
+    }
+    Member copy = member;  // a column of times remembers its cells
+    const Result<CellValue> value = convert_value(copy, std::string(cells[member.index]));
+    return value.ok() ? (value->notes & CellValue::kTextAmongNumbers) == 0
+                      : value.error().code() == Errc::kInvalidArgument;
+  };
+  return cells.size() >= cells_min && cells.size() <= std::max(names_.size(), cells_min) &&
+         std::ranges::all_of(value_members_, fits);
+}
+
+// Two stray quotation marks join the rows between them. Then the first and the last line of the
+// record are rows too, which those of a text with line breaks are not.
+bool CsvConverter::joins_rows(const CsvRecordView& record, std::size_t index) const {
+  const std::string_view cell = record.fields[index];
+  const std::size_t first_end = cell.find_first_of("\r\n");
+  if (first_end == std::string_view::npos || record.fields.size() == 1) {
     return false;
   }
-  return std::ranges::any_of(record.fields, [&](std::string_view cell) {
-    const auto separators = static_cast<std::size_t>(std::ranges::count(cell, separator_));
-    return cell.find_first_of("\r\n") != std::string_view::npos &&
-           (separator_ == '\t'
-                ? separators >= names_.size() - 1
-                : separators == (record.last_line - record.line) * (names_.size() - 1));
-  });
+  const auto at = record.fields.begin() + static_cast<std::ptrdiff_t>(index);
+  std::vector<std::string_view> first(record.fields.begin(), at);
+  append_cells(cell.substr(0, first_end), separator_, first);
+  std::vector<std::string_view> last;
+  append_cells(cell.substr(cell.find_last_of("\r\n") + 1), separator_, last);
+  last.insert(last.end(), at + 1, record.fields.end());
+  return is_plausible_row(first, record.fields.size()) &&
+         is_plausible_row(last, record.fields.size());
 }
 
 Result<CellValue> CsvConverter::convert_value(Member& member, const std::string& cell) const {
@@ -470,8 +514,10 @@ Status CsvConverter::convert(const CsvRecordView& record) {
 
 // A file that quotes its header quotes all text, so its quotation marks tell nothing.
 void CsvConverter::warn_of_quotes(const CsvRecordView& record) {
-  if (has_quoted_rows(record)) {
-    notices_->warn("quoted rows", record.line, kQuotedRows);
+  if (may_have_quoted_rows(record) && !header_.starts_quoted &&
+      std::ranges::any_of(std::views::iota(std::size_t{0}, record.fields.size()),
+                          [&](std::size_t index) { return joins_rows(record, index); })) {
+    notices_->doubt(record.line, kQuotedRows);
   }
   if (record.has_needless_quotes && !header_.has_needless_quotes && options_.format.quote.empty() &&
       !std::exchange(has_needless_quotes_, true)) {
@@ -509,7 +555,7 @@ void CsvConverter::warn_of_shape(const CsvRecordView& record) {
                                shown_cell(record.fields[record.texts.front()])));
   }
   warn_of_quotes(record);
-  if (names_.size() > 1 && is_total_row(record)) {
+  if (names_.size() > 1 && is_total_row(record) && options_.format.totals_row != "data") {
     notices_->warn("totals", record.line, "it looks like a row of totals, but is read as data");
   }
 }

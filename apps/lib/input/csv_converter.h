@@ -45,6 +45,8 @@ class CsvConverter {
   // Chooses the columns and their types. Requires: there is a header. Errors: kInvalidArgument, with
   // the line, if a column is missing, or if the head is ambiguous or in another encoding.
   Status learn(const CsvHead& head);
+  // Whether it is neither a header nor a title. Requires: learn() has succeeded.
+  bool is_data(const CsvRecordView& record) const;
   // Returns nullopt if the record is no data, such as a header. Requires: learn() has succeeded.
   std::optional<CsvRow> row_of(const CsvRecordView& record);
   void report_to(Notices& notices) { notices_ = &notices; }
@@ -74,10 +76,11 @@ class CsvConverter {
   Status choose_fields();
   void learn_types(const CsvHead& head);
   bool is_null(std::string_view cell) const;
-  bool is_data(const CsvRecordView& record) const;
   void warn_of_quotes(const CsvRecordView& record);
   void warn_of_shape(const CsvRecordView& record);
-  bool has_quoted_rows(const CsvRecordView& record) const;
+  bool may_have_quoted_rows(const CsvRecordView& record) const;
+  bool is_plausible_row(const std::vector<std::string_view>& cells, std::size_t cells_min) const;
+  bool joins_rows(const CsvRecordView& record, std::size_t index) const;
   Status check_cells(const CsvRecordView& record) const;
   Result<CellValue> convert_value(Member& member, const std::string& cell) const;
   Result<CellValue> convert_cell(Member& member, const std::string& cell);

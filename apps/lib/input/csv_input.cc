@@ -8,6 +8,7 @@ namespace weir::cli {
 CsvInput::CsvInput(InputFile& input, const Options& options, Notices& notices)
     : input_(input),
       options_(options),
+      notices_(notices),
       decoder_(options.format.encoding),
       converter_(options, notices) {}
 
@@ -38,7 +39,7 @@ Result<CsvHead> CsvInput::read_head(std::string& text) {
 
 Status CsvInput::open() {
   std::string text;
-  WEIR_TRY_ASSIGN(const CsvHead head, read_head(text));
+  WEIR_TRY_ASSIGN(CsvHead head, read_head(text));
   if (head.header.fields.empty()) {
     end_ = end_ == TextEnd::kOpen ? TextEnd::kCut : end_;
     return text.size() < kHeadBytes
@@ -47,16 +48,57 @@ Status CsvInput::open() {
                        input_.name() +
                            ": it starts with a megabyte of empty rows or comments; remove them");
   }
+  if (options_.format.totals_row == "skip" && head.rows.size() > 1 &&
+      has_totals_label(head.rows.back().as<CsvRecordView>())) {
+    head.rows.pop_back();  // its label would make a column of numbers text
+  }
   WEIR_TRY(converter_.learn(head));
   reader_ = CsvReader(head.dialect, options_.row_bytes_max);
   reader_.append(text, end_);
   return {};
 }
 
+// Returns the record or a copy of it, or null if it is skipped. "Total" can also be a name, so only
+// the last row is doubted, and only if it has a sum.
+Result<const CsvRecordView*> CsvInput::unless_totals(const CsvRecordView* record) {
+  const std::string& choice = options_.format.totals_row;
+  if (record == nullptr || choice == "data" || !converter_.is_data(*record)) {
+    return record;
+  }
+  const bool looks_like_totals = reader_.is_drained() &&
+                                 (choice == "skip" || sums_.has_sum(*record)) &&
+                                 has_totals_label(*record);
+  sums_.add(*record);
+  if (!looks_like_totals) {
+    return record;
+  }
+  held_ = record->as<CsvRecord>();
+  held_view_ = held_.as<CsvRecordView>();
+  // What follows a megabyte of empty rows is not awaited.
+  for (std::size_t bytes = 0;
+       end_ == TextEnd::kOpen && reader_.is_drained() && bytes < kHeadBytes;) {
+    WEIR_TRY_ASSIGN(const std::string_view text, read_text());
+    reader_.append(text, end_);
+    bytes += text.size();
+  }
+  if (!reader_.is_drained()) {
+    return &held_view_;
+  }
+  if (choice == "skip") {
+    return static_cast<const CsvRecordView*>(nullptr);
+  }
+  return Error(Errc::kInvalidArgument,
+               notices_.place(held_.line) +
+                   ": the last row looks like the totals of the others; set --totals-row to skip "
+                   "or data");
+}
+
 Result<std::optional<CsvRow>> CsvInput::next() {
   for (;;) {
-    while (const CsvRecordView* const record = reader_.next_view()) {
-      if (std::optional<CsvRow> row = converter_.row_of(*record)) {
+    while (const CsvRecordView* const read = reader_.next_view()) {
+      WEIR_TRY_ASSIGN(const CsvRecordView* const record, unless_totals(read));
+      if (std::optional<CsvRow> row =
+              record != nullptr ? converter_.row_of(*record) : std::nullopt) {
         return row;
       }
     }
@@ -68,12 +110,28 @@ Result<std::optional<CsvRow>> CsvInput::next() {
   }
 }
 
+// `line` is the text of the record, or null.
+Status CsvInput::add_checked(const CsvRecordView* record, const CsvReader::Line* line,
+                             RawRows& rows) {
+  WEIR_TRY_ASSIGN(const CsvRecordView* const kept, unless_totals(record));
+  if (kept == record && line != nullptr) {
+    rows.add(line->number, line->text);
+  } else if (kept != nullptr) {
+    rows.add(kept->as<CsvRecord>());
+  }
+  return {};
+}
+
 Status CsvInput::fill(RawRows& rows) {
   while (!rows.is_full()) {
     if (const std::optional<CsvReader::Line> line = reader_.next_line()) {
-      rows.add(line->number, line->text);
-    } else if (std::optional<CsvRecord> record = reader_.next()) {
-      rows.add(*std::move(record));
+      if (sums_.is_full() && !reader_.is_drained()) [[likely]] {
+        rows.add(line->number, line->text);
+      } else {
+        WEIR_TRY(add_checked(reader_.split(*line), &*line, rows));
+      }
+    } else if (const CsvRecordView* const record = reader_.next_view()) {
+      WEIR_TRY(add_checked(record, nullptr, rows));
     } else if (end_ != TextEnd::kOpen) {
       break;
     } else {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/input/column_sums.h"
 #include "apps/lib/input/csv_converter.h"
 #include "apps/lib/input/raw_rows.h"
 #include "apps/lib/input/text/input_file.h"
@@ -25,7 +26,9 @@ class CsvInput {
   // Reads the head. Errors: kInvalidArgument if a column is missing, or if the head is ambiguous or
   // in another encoding; the input's. All name the file or the line.
   Status open();
-  // Returns nullopt at the end. Errors: the input's.
+  // For speed: a row of totals is then recognized by the sums of that many rows.
+  void limit_summed_rows(std::uint64_t rows_max) { sums_.limit_rows(rows_max); }
+  // Returns nullopt at the end. Errors: kInvalidArgument for a row of totals; the input's.
   Result<std::optional<CsvRow>> next();
   // Instead of next(), for copies of the converter: adds rows until there is no room or no more.
   Status fill(RawRows& rows);
@@ -35,13 +38,20 @@ class CsvInput {
  private:
   Result<CsvHead> read_head(std::string& text);
   Result<std::string_view> read_text();
+  Result<const CsvRecordView*> unless_totals(const CsvRecordView* record);
+  Status add_checked(const CsvRecordView* record, const CsvReader::Line* line, RawRows& rows);
 
   InputFile& input_;
   const Options& options_;
+  const Notices& notices_;
   TextDecoder decoder_;
   TextEnd end_ = TextEnd::kOpen;
   CsvReader reader_{','};
   CsvConverter converter_;
+  ColumnSums sums_;
+  // A row that looks like totals, while the text after it is read.
+  CsvRecord held_;
+  CsvRecordView held_view_;
 };
 
 }  // namespace weir::cli

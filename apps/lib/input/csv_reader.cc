@@ -281,6 +281,21 @@ std::optional<CsvRecord> CsvReader::next() {
   return record == nullptr ? std::nullopt : std::optional(record->as<CsvRecord>());
 }
 
+bool CsvReader::is_drained() const {
+  for (std::string_view rest = std::string_view(buffer_).substr(at_); !rest.empty();) {
+    const char byte = rest.front();
+    if (is_comment(rest, dialect_.comment) || (byte == '`' && rest.starts_with("```"))) {
+      rest.remove_prefix(std::min(rest.find_first_of("\r\n"), rest.size()));
+    } else if (static_cast<unsigned char>(byte) <= ' ' || byte == '"' ||
+               byte == dialect_.separator) {
+      rest.remove_prefix(1);
+    } else {
+      return false;
+    }
+  }
+  return true;
+}
+
 std::optional<std::uint64_t> CsvReader::blocked_line() const {
   return buffer_.find_first_of("\r\n", at_) == std::string::npos ? std::nullopt
                                                                  : std::optional(line_);

@@ -81,6 +81,8 @@ class CsvReader {
   std::optional<Line> next_line();
   // Returns null if the line is no record.
   CsvRecordView* split(const Line& line);
+  // Whether the rest of the text so far has no row. It may have comments and Markdown fences.
+  bool is_drained() const;
   const CsvDialect& dialect() const { return dialect_; }
   // The line whose open quotation mark holds back later lines. Requires: next() returned nullopt.
   std::optional<std::uint64_t> blocked_line() const;

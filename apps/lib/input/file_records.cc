@@ -116,6 +116,11 @@ class FileRecords {
   Status read_rows(const Decoding& decoding) {
     const CsvInput::Options options{format_, how_.times, column_layout(), kLineBytesMax};
     CsvInput rows(file_, options, notices_);
+    // Summing is the work of the one thread that reads, which the others would wait for.
+    constexpr std::uint64_t kSummedRowsMax = 10'000;
+    if (decoding.batch_bytes > 1) {
+      rows.limit_summed_rows(kSummedRowsMax);
+    }
     WEIR_TRY(rows.open());
     return decode_rows({std::bind_front(&CsvInput::fill, &rows),
                         [&](Notices& own) { return make_csv_converter(how_, rows, own); }},

@@ -34,6 +34,7 @@ std::int64_t LocalTimes::choose(const Instants& instants) {
   const bool has_choice = instants.first != instants.last && run_.rows > 0;
   const std::int64_t time = has_choice ? by_order(instants) : instants.first;
   follow(time);
+  follow_repeated(instants);
   return time;
 }
 
@@ -61,6 +62,26 @@ std::int64_t LocalTimes::by_order(const Instants& instants) const {
   const bool is_plausible =
       std::abs(far - run_.time) <= std::max(std::abs(near - run_.time), 2 * along.longest);
   return !continues(near) && continues(far) && is_plausible ? far : near;
+}
+
+// In order, the clock steps once against the direction of the rows.
+bool LocalTimes::has_guessed() const {
+  const auto are_mixed = [](std::uint64_t a, std::uint64_t b) { return a < 2 * b && b < 2 * a; };
+  return has_repeated_time_ && (are_mixed(rises_.count, falls_.count) ||
+                                (repeated_ && std::min(repeated_->rises, repeated_->falls) > 1 &&
+                                 are_mixed(repeated_->rises, repeated_->falls)));
+}
+
+void LocalTimes::follow_repeated(const Instants& instants) {
+  if (instants.first == instants.last) {
+    repeated_.reset();
+  } else if (!repeated_) {
+    repeated_ = RepeatedRows{instants.first};
+    has_repeated_time_ = true;
+  } else if (std::abs(instants.first - repeated_->step_end) > kJitter) {
+    ++(instants.first > repeated_->step_end ? repeated_->rises : repeated_->falls);
+    repeated_->step_end = instants.first;
+  }
 }
 
 void LocalTimes::follow(std::int64_t time) {

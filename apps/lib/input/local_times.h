@@ -24,6 +24,8 @@ class LocalTimes {
   Instants instants_of(std::int64_t local);
   // Returns the time of the next row.
   std::int64_t choose(const Instants& instants);
+  // Whether there was a repeated time, although the rows, or those with such times, have no order.
+  bool has_guessed() const;
   bool operator==(const LocalTimes&) const = default;
 
  private:
@@ -44,8 +46,17 @@ class LocalTimes {
     bool operator==(const Run&) const = default;
   };
 
+  // Adjacent rows with repeated times, and the steps between them on the clock.
+  struct RepeatedRows {
+    std::int64_t step_end = 0;
+    std::uint64_t rises = 0;
+    std::uint64_t falls = 0;
+    bool operator==(const RepeatedRows&) const = default;
+  };
+
   std::int64_t by_order(const Instants& instants) const;
   void follow(std::int64_t time);
+  void follow_repeated(const Instants& instants);
 
   const internal::TimeZone* zone_;
   // The last local day that was far from a change of the clocks, and the zone's offset on it.
@@ -54,6 +65,8 @@ class LocalTimes {
   Steps rises_;
   Steps falls_;
   std::int64_t step_end_ = 0;  // where the last counted step led
+  bool has_repeated_time_ = false;
+  std::optional<RepeatedRows> repeated_;  // if the last row is one
   Run run_;
   Run previous_run_;
 };

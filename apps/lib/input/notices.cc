@@ -3,6 +3,7 @@
 #include "apps/lib/input/text/escape.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 
@@ -11,7 +12,8 @@ namespace {
 
 constexpr std::array<std::pair<unsigned, std::string_view>, 7> kNoteTexts{{
     {CellValue::kTextAmongNumbers, "; if it stands for no value, set --null-marker to it"},
-    {CellValue::kAssumedPoint, "; if the point groups digits, set --decimal-mark comma"},
+    {CellValue::kNoOffset,
+     "; it has no offset, so UTC is assumed; set --time-zone to the zone of the file"},
     {CellValue::kShortYear,
      "; two-digit years mean 1969 to 2068, so give any other year four digits"},
     {CellValue::kRepeatedTime,
@@ -25,6 +27,31 @@ constexpr std::array<std::pair<unsigned, std::string_view>, 7> kNoteTexts{{
      "declare numbers as std::int8_t"},
 }};
 
+// Empty if the notes leave no doubt.
+std::string doubt_of(unsigned notes, const std::set<std::string>& window_zones) {
+  if ((notes & CellValue::kAssumedPoint) != 0) {
+    return "has a decimal point, or a point that groups digits; set --decimal-mark to point or "
+           "comma";
+  }
+  if ((notes & CellValue::kRivalZones) != 0) {
+    return fmt::format(
+        "has no offset, and the program has windows in {}; set --time-zone to the zone of the file",
+        fmt::join(window_zones, " and "));
+  }
+  if ((notes & CellValue::kUnlikelyZone) != 0) {
+    return fmt::format(
+        "has no offset, and the clocks skip it in {}, the zone of the program's windows; set "
+        "--time-zone to the zone of the file",
+        fmt::join(window_zones, ""));
+  }
+  if ((notes & CellValue::kUnorderedHour) != 0) {
+    return "shows that the rows are not in the order of their events, which would decide about "
+           "their times in the hour that the clocks repeat; add offsets, or set --repeated-hour to "
+           "earlier or later";
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string shown_cell(std::string_view text) {
@@ -37,7 +64,7 @@ std::string Notices::place(std::uint64_t line) const {
 }
 
 Notices Notices::deferring() const {
-  Notices copy(sink_, likely_zone_);
+  Notices copy(sink_, window_zones_);
   copy.file_ = file_;
   copy.defers_ = true;
   return copy;
@@ -47,6 +74,15 @@ std::vector<Notices::Deferred> Notices::take_deferred() {
   notes_.clear();
   counts_.clear();
   return std::exchange(deferred_, {});
+}
+
+void Notices::doubt(std::uint64_t line, std::string_view text) {
+  if (defers_) {
+    deferred_.push_back(
+        {line, [line, kept = std::string(text)](Notices& to) { to.doubt(line, kept); }});
+  } else if (certainty_.ok()) {
+    certainty_ = Error(Errc::kInvalidArgument, fmt::format("{}: {}", place(line), text));
+  }
 }
 
 void Notices::warn_of_file(const std::string& text) const {
@@ -87,14 +123,14 @@ void Notices::note(std::uint64_t line, std::string_view name, std::string_view c
                                    Notices& to) { to.note(line, of, kept, value); }});
     return;
   }
+  if (const std::string why = doubt_of(notes, window_zones_); !why.empty()) {
+    doubt(line, fmt::format("{}: '{}' {}", name, shown_cell(cell), why));
+    return;
+  }
   std::string text = fmt::format("{}: {}: '{}' is read as {}, and later cells likewise",
                                  place(line), name, shown_cell(cell), shown_cell(value.json));
   for (const auto& [note, remedy] : kNoteTexts) {
     text += (notes & note) != 0 ? remedy : "";
-  }
-  if ((notes & CellValue::kNoOffset) != 0) {
-    text += "; it has no offset, so UTC is assumed; set --time-zone to the zone of the file";
-    text += likely_zone_.empty() ? "" : ", which for the program's windows is " + likely_zone_;
   }
   warn_of_file(text);
 }

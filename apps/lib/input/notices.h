@@ -2,9 +2,12 @@
 
 #include "apps/lib/input/text_buffer.h"
 
+#include <weir/runtime/result.h>
+
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,6 +28,9 @@ struct CellValue {
     kSkippedTime = 1U << 6U,
     kOtherUnit = 1U << 7U,
     kCharacterCode = 1U << 8U,
+    kRivalZones = 1U << 9U,
+    kUnorderedHour = 1U << 10U,
+    kUnlikelyZone = 1U << 11U,
   };
 
   std::string json;
@@ -56,14 +62,17 @@ struct CellText {
 std::string shown_cell(std::string_view text);
 
 // Warns about the choices that the readers of one command make. A folder of similar files causes
-// each warning once. Threading: confined to its owner.
+// each warning once. If another plausible reading would change a result, there is a doubt instead,
+// which ends the command.
+//
+// Threading: confined to its owner.
 class Notices {
  public:
   using Sink = std::function<void(const std::string&)>;
 
-  // `likely_zone`: what the warning about times without an offset suggests; may be empty.
-  explicit Notices(Sink sink, std::string likely_zone = {})
-      : sink_(std::move(sink)), likely_zone_(std::move(likely_zone)) {}
+  // `window_zones`: those of the program's windows, for times without an offset.
+  explicit Notices(Sink sink, std::set<std::string> window_zones = {})
+      : sink_(std::move(sink)), window_zones_(std::move(window_zones)) {}
 
   // A call that names a line.
   struct Deferred {
@@ -79,7 +88,12 @@ class Notices {
   void set_file(std::string name) { file_ = std::move(name); }
   // "FILE:3", or "line 3" without a file.
   std::string place(std::uint64_t line) const;
-  const std::string& likely_zone() const { return likely_zone_; }
+  const std::set<std::string>& window_zones() const { return window_zones_; }
+
+  // `text` names the option for each reading. The first doubt is kept, also after silence_readers().
+  void doubt(std::uint64_t line, std::string_view text);
+  // Call it before a row is used. Errors: kInvalidArgument, for a doubt.
+  const Status& certainty() const { return certainty_; }
 
   // Bounds: 20 warnings for each `kind`, and then one that says so.
   void warn(std::string_view kind, std::uint64_t line, std::string_view text);
@@ -87,13 +101,14 @@ class Notices {
   void warn_of_file(const std::string& text) const;
   // For what does not concern the reading.
   void warn(const std::string& text) const { sink_(text); }
-  // Warns about the notes that this column or member has not had before.
+  // Warns about the notes that this column or member has not had before, or doubts the cell.
   void note(std::uint64_t line, std::string_view name, std::string_view cell,
             const CellValue& value);
 
  private:
   Sink sink_;
-  std::string likely_zone_;
+  std::set<std::string> window_zones_;
+  Status certainty_;
   std::string file_;
   bool is_quiet_ = false;
   bool defers_ = false;

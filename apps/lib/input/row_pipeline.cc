@@ -138,6 +138,7 @@ class RowPipeline {
     for (const Notices::Deferred& warning : warnings) {
       WEIR_TRY(batch.decoder->deliver(warning.line));
       warning.repeat(notices_);
+      WEIR_TRY(Status(notices_.certainty()));
     }
     WEIR_TRY(batch.decoder->deliver(UINT64_MAX));
     return batch.read;

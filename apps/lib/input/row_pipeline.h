@@ -63,7 +63,7 @@ struct RowSource {
   Notices* deferring = nullptr;  // those of `fill`, if it has any
 };
 
-// Errors: the first of `fill` and deliver(), in the order of the lines.
+// Errors: the first of `fill`, deliver() and the doubts of `notices`, in the order of the lines.
 Status decode_rows(const RowSource& source, const Decoding& decoding, Notices& notices);
 
 }  // namespace weir::cli

@@ -95,11 +95,14 @@ struct TimeColumn::Count {
 };
 
 TimeSpelling TimeSpelling::of(const FileFormat& format, const Notices& notices) {
+  const std::set<std::string>& window_zones = notices.window_zones();
   TimeSpelling spelling{format.date_format, format.time_unit, nullptr,
-                        !notices.likely_zone().empty()};
-  if (!format.time_zone.empty()) {
-    spelling.zone =
-        std::make_shared<internal::TimeZone>(internal::TimeZone::load(format.time_zone).value());
+                        format.time_zone.empty() && !window_zones.empty(), format.repeated_hour};
+  const std::string& zone = spelling.has_window_zone && window_zones.size() == 1
+                                ? *window_zones.begin()
+                                : format.time_zone;
+  if (!zone.empty()) {
+    spelling.zone = std::make_shared<internal::TimeZone>(internal::TimeZone::load(zone).value());
   }
   return spelling;
 }
@@ -173,18 +176,34 @@ void TimeColumn::rewind() {
   }
 }
 
+// Returns the notes.
+unsigned TimeColumn::to_utc(std::chrono::seconds& time) {
+  LocalTimes& rows = *memory_.local_times;
+  const LocalTimes::Instants instants = rows.instants_of(time.count());
+  unsigned notes = 0;
+  if (instants.is_skipped) {
+    notes = spelling_.has_window_zone ? CellValue::kUnlikelyZone : CellValue::kSkippedTime;
+  }
+  if (!spelling_.repeated_hour.empty()) {
+    time =
+        std::chrono::seconds(spelling_.repeated_hour == "later" ? instants.last : instants.first);
+    return notes;
+  }
+  time = std::chrono::seconds(rows.choose(instants));
+  return notes | (instants.first != instants.last ? CellValue::kRepeatedTime : 0U) |
+         (rows.has_guessed() ? CellValue::kUnorderedHour : 0U);
+}
+
 CellText TimeColumn::to_text(internal::Iso8601Time time, bool has_zone, unsigned notes) {
   const bool is_local = !has_zone && kind_ == Kind::kInstant;
   if (is_local && memory_.local_times) {
-    const LocalTimes::Instants instants = memory_.local_times->instants_of(time.seconds.count());
-    time.seconds = std::chrono::seconds(memory_.local_times->choose(instants));
-    notes |= instants.is_skipped ? CellValue::kSkippedTime : 0U;
-    notes |= instants.first != instants.last ? CellValue::kRepeatedTime : 0U;
+    notes |= to_utc(time.seconds);
   }
   const auto days = std::chrono::floor<std::chrono::days>(time.seconds);
   const std::chrono::nanoseconds clock = time.seconds - days + time.fraction;
-  if (is_local && spelling_.zone == nullptr && (clock.count() != 0 || spelling_.days_need_zone)) {
-    notes |= CellValue::kNoOffset;
+  if (is_local && spelling_.zone == nullptr) {
+    notes |= spelling_.has_window_zone ? CellValue::kRivalZones : 0U;
+    notes |= clock.count() != 0 ? CellValue::kNoOffset : 0U;
   }
   const std::chrono::year_month_day date{std::chrono::sys_days(days)};
   const int year = static_cast<int>(date.year());

@@ -11,6 +11,7 @@
 #include <weir/runtime/result.h>
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -34,8 +35,9 @@ struct TimeSpelling {
 
   std::string date_format;                         // as for read_date()
   std::string unit;                                // as FileFormat::time_unit
-  std::shared_ptr<const internal::TimeZone> zone;  // null: none was given
-  bool days_need_zone = false;                     // the program has windows in a time zone
+  std::shared_ptr<const internal::TimeZone> zone;  // of the option or the windows; null: UTC
+  bool has_window_zone = false;    // no zone was given, but the program has windows in some
+  std::string repeated_hour = {};  // as in FileFormat
 };
 
 // Converts the dates and times of one column or member to JSON. With a zone, it needs the cells in
@@ -83,6 +85,7 @@ class TimeColumn {
   Result<CellValue> in_named_zone(internal::PatternTime read, unsigned notes);
   void learn_order(const DateReadings& readings);
   CellText convert_iso(std::string_view cell, Cells wanted);
+  unsigned to_utc(std::chrono::seconds& time);
   CellText to_text(internal::Iso8601Time time, bool has_zone, unsigned notes);
   CellValue to_value(internal::Iso8601Time time, bool has_zone, unsigned notes);
 

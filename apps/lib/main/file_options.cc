@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
@@ -152,6 +153,13 @@ void add_file_options(CLI::App& app, FileOptions& options) {
   dependent.push_back(app.add_option("--null-marker", options.format.null_markers,
                                      "Text that stands for a missing value; repeatable")
                           ->type_name("TEXT"));
+  dependent.push_back(app.add_option("--row-time", options.format.row_time,
+                                     "Give rows without an event time the time of their reading")
+                          ->type_name("clock"));
+  dependent.push_back(
+      app.add_option("--empty-topic", options.empty_topics,
+                     "Input topic that has no file in a run without a log; repeatable")
+          ->type_name("TOPIC"));
   dependent.push_back(
       app.add_flag("--as-written", options.keeps_order, "Keep the order of the files' lines"));
   add_csv_text_option(app, options.csv_text);
@@ -221,6 +229,16 @@ Result<std::vector<InputSource>> input_sources(const FileOptions& options,
   return sources;
 }
 
+std::optional<std::string> find_input_without_file(const internal::UserTopics& topics,
+                                                   const std::vector<std::string>& given) {
+  for (const std::string& name : std::views::keys(topics.inputs)) {
+    if (!topics.outputs.contains(name) && !std::ranges::contains(given, name)) {
+      return name;
+    }
+  }
+  return std::nullopt;
+}
+
 Result<AppOptions> given_settings(AppOptions defaults, const cli::StreamOptions& options) {
   defaults.num_stream_threads = options.threads;
   WEIR_TRY_ASSIGN(auto settings, cli::parse_pairs(options.config));
@@ -233,7 +251,7 @@ cli::Notices notices_of(const std::string& program, const internal::UserTopics& 
                         const cli::CommonOptions& common) {
   cli::Notices notices(
       [program](const std::string& text) { cli::say("{}: warning: {}\n", program, text); },
-      topics.time_zone);
+      topics.time_zones);
   if (common.quiet) {
     notices.silence_readers();
   }

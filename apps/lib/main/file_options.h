@@ -4,6 +4,7 @@
 #include "apps/lib/export/core/cell_text.h"
 #include "apps/lib/main/sorted_input.h"
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct FileOptions {
   std::vector<std::string> columns;
   std::vector<std::string> records;
   std::vector<std::string> allowed_losses;
+  std::vector<std::string> empty_topics;
   FileFormat format;
   exporting::CsvText csv_text = exporting::CsvText::kGuarded;
   double speed = 0;  // of --load, relative to the event times; 0: at once
@@ -35,6 +37,10 @@ bool names_log(const CLI::App& app);
 // The files of --read, --load or --follow. Errors: kInvalidArgument.
 Result<std::vector<InputSource>> input_sources(const FileOptions& options,
                                                const internal::UserTopics& topics);
+
+// An input topic that the program does not write itself, and that is not among `given`.
+std::optional<std::string> find_input_without_file(const internal::UserTopics& topics,
+                                                   const std::vector<std::string>& given);
 
 // Returns `defaults` with the application's settings from the command line.
 // Errors: as AppOptions::parse().

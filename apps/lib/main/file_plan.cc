@@ -19,6 +19,7 @@ Result<FilePlan> plan_files(const std::string& directory, const Topology& topolo
     options.schema_registry =
         options.schema_registry != nullptr ? options.schema_registry : make_memory_registry();
   }
+  options.timestamp_unit = "ms";  // SortedInput checks the times, and knows --time-unit
   WEIR_TRY_ASSIGN(Trial trial, Trial::prepare(directory, topology, std::move(options), selection));
   if (trial.topics.has_lanes) {
     const bool has_event_times = std::ranges::any_of(

@@ -3,6 +3,7 @@
 #include "apps/lib/cli/exit_codes.h"
 #include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/followed_input.h"
+#include "apps/lib/main/input_backlog.h"
 #include "apps/lib/main/live_results.h"
 #include "apps/lib/main/program_end.h"
 #include "apps/lib/main/topic_records.h"
@@ -12,6 +13,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <utility>
@@ -22,7 +24,8 @@ namespace {
 constexpr auto kPrintInterval = std::chrono::milliseconds(20);
 
 // Each topic has one partition, unless the topology needs more, so the lines keep their order.
-// Bounds: records are deleted once they are processed or printed.
+// Bounds: records are deleted once they are processed or printed, and InputBacklog makes the input
+// wait.
 class TransientFollow {
  public:
   TransientFollow(const Trial& trial, FollowedInput& input, const ResultPrinter& printer)
@@ -39,6 +42,7 @@ class TransientFollow {
       shown = show();
     }
     input_.stop();
+    backlog_.lift();
     const Status read = fed.get();
     WEIR_TRY(std::move(shown));
     // The rows before an invalid one have their results too.
@@ -73,6 +77,8 @@ class TransientFollow {
     TopicRecords records(name, run_.trial().topics.inputs.at(name), run_.trial().serdes());
     WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, log_.make_sink({}));
     WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(name));
+    // A global table has no offsets that would tell how far it is read.
+    const bool has_offsets = !run_.trial().topics.inputs.at(name).is_global;
     return input_.run(end, nullptr, [&](const SortedInput::Record& row) -> Status {
       Headers headers;
       RecordRef record{row.key, row.value, row.timestamp, {}};
@@ -81,8 +87,26 @@ class TransientFollow {
       const PartitionId partition = record.key.is_null()
                                         ? PartitionId(0)
                                         : partition_for_key(record.key.view(), topic.partitions);
-      return sink->send(topic.handle, partition, {&record, 1});
+      WEIR_TRY(sink->send(topic.handle, partition, {&record, 1}));
+      if (has_offsets) {
+        backlog_.add(record.key.size() + record.value.size());
+      }
+      return {};
     });
+  }
+
+  // The sampled positions are ahead of the commits, for which the input need not wait.
+  void shorten_backlog(std::map<TopicPartition, Offset> positions) {
+    for (const TaskSnapshot& task : run_.app().snapshot().tasks) {
+      for (const InputSnapshot& input : task.inputs) {
+        positions[input.partition] = std::max(positions[input.partition], input.position);
+      }
+    }
+    std::int64_t records = 0;
+    for (const auto& [partition, offset] : positions) {
+      records += partition.topic == input_.file().topic ? offset.value() : 0;
+    }
+    backlog_.set_processed(records);
   }
 
   Status show() {
@@ -90,6 +114,9 @@ class TransientFollow {
     const Trial& trial = run_.trial();
     // Read first, so that it is not ahead of what is printed of a topic that is both.
     const std::map<TopicPartition, Offset> processed = run_.app().committed_offsets();
+    if (backlog_.is_long()) {
+      shorten_backlog(processed);
+    }
     const LiveResults::Outputs outputs = run_.outputs();
     WEIR_TRY(results_.print(outputs));
     for (const auto& [partition, offset] : processed) {
@@ -107,6 +134,7 @@ class TransientFollow {
   }
 
   FollowedInput& input_;
+  InputBacklog backlog_;
   TransientLog log_;
   TransientRun run_;
   LiveResults results_;
@@ -122,12 +150,14 @@ Result<int> run_follow_command(const std::string& program, const Topology& topol
   const MemoryBudget::Limit memory_limit(settings.memory_max_bytes);
   WEIR_TRY_ASSIGN(const auto input,
                   FollowedInput::open(program, topics, settings, options.common, files));
-  for (const auto& [name, topic] : topics.inputs) {
-    if (name != input->file().topic && !topics.outputs.contains(name)) {
-      input->notices().warn(fmt::format(
-          "topic {0} is empty; to fill it, run --load {0}=FILE, and give both runs --data DIR",
-          name));
-    }
+  std::vector<std::string> given = files.empty_topics;
+  given.push_back(input->file().topic);
+  if (const std::optional<std::string> topic = find_input_without_file(topics, given)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the program also reads topic {0}, which has no file; run --load "
+                             "{0}=FILE and give both runs --data DIR, or add --empty-topic {0} to "
+                             "run without its records",
+                             *topic));
   }
   WEIR_TRY_ASSIGN(const auto scratch, Scratch::create({program, !topics.outputs.empty()}));
   WEIR_TRY_ASSIGN(const FilePlan plan, plan_files(scratch->path(), topology, {}, settings, {}));

@@ -32,7 +32,8 @@ constexpr std::array<HelpGroup, 9> kHelpGroups{{
      "read load follow replay until-end finish explain"},
     {"Reading files",
      "key columns records input-format delimiter quote encoding decimal-mark null-marker "
-     "date-format time-zone time-unit comment round decompression-mib as-written speed"},
+     "date-format time-zone repeated-hour time-unit row-time comment totals-row round "
+     "decompression-mib empty-topic as-written speed"},
     {"Results of --read and --replay",
      "output-format readable csv-text from-time to-time why print-store compare allow-loss "
      "run-lanes"},

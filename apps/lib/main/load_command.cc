@@ -2,6 +2,7 @@
 
 #include "apps/lib/cli/stop_signal.h"
 #include "apps/lib/import/core/history_config.h"
+#include "apps/lib/input/ascii.h"
 
 #include <weir/operators/internal/row_number.h>
 
@@ -10,9 +11,33 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <utility>
 
 namespace weir::main_program {
 namespace {
+
+// Of a batch with one record: its head, the record's, a schema id and Weir's headers.
+constexpr std::size_t kLoadOverheadBytes = 160;
+
+// A writer need not have the permission to read the settings.
+Status check_largest_record(Admin& admin, const std::string& topic,
+                            const SortedInput::Totals& totals) {
+  const Result<std::vector<TopicSetting>> settings = admin.topic_settings(topic);
+  if (!settings.ok()) {
+    return {};
+  }
+  const auto setting = std::ranges::find(*settings, "max.message.bytes", &TopicSetting::name);
+  const std::optional<std::int64_t> limit =
+      setting == settings->end() ? std::nullopt : cli::whole_number(setting->value);
+  const std::size_t needed = totals.largest_bytes + kLoadOverheadBytes;
+  if (!limit || totals.records == 0 || std::cmp_less_equal(needed, *limit)) {
+    return {};
+  }
+  return Error(Errc::kRecordTooLarge,
+               fmt::format("{}: its record has {} bytes, but max.message.bytes of topic {} is {}; "
+                           "raise that to at least {}. Nothing was written",
+                           totals.largest_origin, totals.largest_bytes, topic, *limit, needed));
+}
 
 // A window or join would stop the application at such a record, at every start.
 void warn_of_future(const SortedInput& input, const AppOptions& options, cli::Notices& notices) {
@@ -87,6 +112,8 @@ Result<std::unique_ptr<FileLoad>> FileLoad::read(const std::string& program,
                              sources.front().file.topic));
   }
   std::unique_ptr<FileLoad> load(new FileLoad(program, topics, settings, options, files));
+  load->input_.limit_records(static_cast<std::size_t>(log::ProducerOptions().max_request_size) -
+                             kLoadOverheadBytes);
   FileProgress progress(program, options.common);
   WEIR_TRY(load->input_.read(sources, &progress));
   warn_of_future(load->input_, settings, load->notices_);
@@ -124,6 +151,7 @@ Status FileLoad::open(Backend& log, ProgramRegistry& registry) {
     WEIR_TRY(create_missing_topics(admin, {{topic, cli::history_config()}},
                                    options_.partitions.value_or(1)));
     WEIR_TRY_ASSIGN(const TopicDescription found, admin.describe_topic(topic));
+    WEIR_TRY(check_largest_record(admin, topic, totals));
     partitions += totals.has_keys ? found.partitions : 1;
     if (topics_.has_ordered_topics && totals.has_keys && found.partitions > 1) {
       numbered_topics_.insert(topic);

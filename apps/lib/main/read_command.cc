@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 #include <oneapi/tbb/global_control.h>
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -22,13 +21,15 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
   WEIR_TRY_ASSIGN(const std::vector<InputSource> sources, input_sources(files, topics));
   WEIR_TRY_ASSIGN(const auto web, RunConsole::prepare(program, topology, options));
   cli::Notices notices = notices_of(program, topics, options.common);
-  for (const auto& entry : topics.inputs) {
-    const auto is_read = [&](const InputSource& source) {
-      return source.file.topic == entry.first;
-    };
-    if (!topics.outputs.contains(entry.first) && std::ranges::none_of(sources, is_read)) {
-      notices.warn(fmt::format("topic {0} is empty; to fill it, add --read {0}=FILE", entry.first));
-    }
+  std::vector<std::string> given = files.empty_topics;
+  for (const InputSource& source : sources) {
+    given.push_back(source.file.topic);
+  }
+  if (const std::optional<std::string> topic = find_input_without_file(topics, given)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the program also reads topic {0}, which has no file; add --read "
+                             "{0}=FILE, or --empty-topic {0} to run without its records",
+                             *topic));
   }
   // With --threads, as many threads decode the files.
   std::optional<oneapi::tbb::global_control> decoders;

@@ -1,5 +1,6 @@
 #include "apps/lib/main/run_files.h"
 
+#include "apps/lib/main/file_options.h"
 #include "apps/lib/main/file_plan.h"
 #include "apps/lib/main/replay.h"
 #include "apps/lib/main/topic_records.h"
@@ -262,13 +263,21 @@ Result<FileRun> run_files(const Topology& topology, const std::vector<FileInput>
   if (!topology.status().ok()) {
     return topology.status().error();
   }
+  const internal::UserTopics topics = internal::user_topics(topology);
   std::vector<main_program::InputSource> sources;
-  sources.reserve(inputs.size());
+  std::vector<std::string> given;
   for (const FileInput& input : inputs) {
     sources.push_back({input});
+    given.push_back(input.topic);
   }
-  cli::Notices notices([](const std::string& text) { WEIR_WARN("{}", text); },
-                       internal::user_topics(topology).time_zone);
+  if (const auto topic = main_program::find_input_without_file(topics, given)) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("the topology also reads topic {}, which has no file; add a FileInput, "
+                    "with the path /dev/null to run without its records",
+                    *topic));
+  }
+  cli::Notices notices([](const std::string& text) { WEIR_WARN("{}", text); }, topics.time_zones);
   internal::TemporaryDirectory directory;
   WEIR_TRY_ASSIGN(const std::string path, directory.create("weir-files"));
   WEIR_TRY_ASSIGN(

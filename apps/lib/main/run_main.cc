@@ -163,6 +163,9 @@ int run_service(cli::StreamProgram program, const Topology& topology, CommandLin
                 ProgramParts& parts) {
   cli::StreamOptions& options = line.options;
   options.until_end = options.until_end || program.finishes_input;
+  if (line.files.format.time_unit == "ms") {
+    program.defaults.timestamp_unit = "ms";
+  }
   std::unique_ptr<FileLoad> load;
   if (!line.files.load.empty()) {
     Result<std::unique_ptr<FileLoad>> read =

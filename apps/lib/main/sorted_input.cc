@@ -5,6 +5,7 @@
 #include "apps/lib/input/input_paths.h"
 #include "apps/lib/input/text/escape.h"
 
+#include <weir/operators/internal/time_unit.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/format.h>
@@ -54,7 +55,7 @@ Status SortedInput::check_source(const InputSource& source) const {
                  fmt::format("the topology has no input topic '{}'; it reads {}", file.topic,
                              fmt::join(std::views::keys(topics_.inputs), ", ")));
   }
-  if (!file.key_of && topics_.inputs.at(file.topic).needs_keys) {
+  if (!file.key_of && topics_.inputs.at(file.topic).needs_keys && file.path != "/dev/null") {
     return Error(Errc::kInvalidArgument,
                  fmt::format("the rows of a table need keys; pass --key {}=MEMBER", file.topic));
   }
@@ -74,11 +75,13 @@ Status SortedInput::read(const std::vector<InputSource>& sources, FileProgress* 
     WEIR_TRY(check_readable(topic));
     WEIR_TRY(check_times(topic, *format));
     if (const internal::UserTopic& input = topics_.inputs.at(topic);
-        !input.has_payload_time && !input.time_user.empty()) {
-      notices_.warn(fmt::format(
-          "{} uses event time, but the rows of topic {} have none, so their times are invented; "
-          "name the time in the source, as in from(topic, &Row::at)",
-          input.time_user, topic));
+        !input.has_payload_time && !input.time_user.empty() && format->row_time.empty() &&
+        totals_.at(topic).records > 0) {
+      return Error(Errc::kInvalidArgument,
+                   fmt::format("{} uses event time, but the rows of topic {} have none; name the "
+                               "time in the source, as in from(topic, &Row::at), or give them the "
+                               "time at which they are read with --row-time clock",
+                               input.time_user, topic));
     }
   }
   return {};
@@ -211,7 +214,17 @@ Status SortedInput::check(const Target& target, RowDecoder& decoder, InputLine& 
     decoder.finish(line, Offset(count_++), timestamp);
   }
   WEIR_TRY(std::move(line.problem));
+  const std::size_t bytes = line.key.size() + line.value.size();
+  if (bytes > record_bytes_max_) {
+    return Error(Errc::kRecordTooLarge,
+                 fmt::format("its record has {} bytes, but at most {} can be loaded; shorten it",
+                             bytes, record_bytes_max_));
+  }
   WEIR_TRY(follow_time(target, line));
+  if (bytes > target.totals.largest_bytes) {
+    target.totals.largest_bytes = bytes;
+    target.totals.largest_origin = notices_.place(line.line);
+  }
   ++target.totals.records;
   target.totals.bytes += line.value.size();
   target.totals.has_keys = target.totals.has_keys || !line.key.is_null();
@@ -249,24 +262,12 @@ Status SortedInput::check_readable(const std::string& topic) const {
 // An integer member has no unit that the reader could check.
 Status SortedInput::check_times(const std::string& topic, const FileFormat& format) const {
   constexpr Timestamp kYear1971 = 31'536'000'000;
-  constexpr Timestamp kYear1980 = 315'532'800'000;
-  constexpr Timestamp kYear2100 = 4'102'444'800'000;
   const Totals& times = totals_.at(topic);
   if (times.latest < 0 || format.time_unit == "ms") {
     return {};
   }
-  const auto are_within = [&times](Timestamp first, Timestamp end) {
-    return times.earliest >= first && times.latest < end;
-  };
-  const char* likely = nullptr;
-  if (are_within(kYear1980 / 1000, kYear2100 / 1000)) {
-    likely = "seconds";
-  } else if (are_within(19'000'101, 21'000'000)) {
-    likely = "dates in digits";
-  } else if (are_within(kYear1980 * 1000, INT64_MAX)) {
-    likely = "microseconds or nanoseconds";
-  }
-  if (likely != nullptr) {
+  if (const std::string_view likely = internal::likely_time_unit(times.earliest, times.latest);
+      !likely.empty()) {
     return Error(
         Errc::kInvalidRecord,
         fmt::format("the event times of topic {} are {} to {} milliseconds after 1970, "

@@ -51,6 +51,8 @@ class SortedInput {
   // Before read(): each partition of this topic is sorted by itself. The key of a record decides its
   // partition, or else the Partitioning. All other topics are sorted together.
   void divide(const std::string& topic, std::int32_t partitions);
+  // Before read(): a line whose key and value have more bytes is invalid.
+  void limit_records(std::size_t bytes_max) { record_bytes_max_ = bytes_max; }
   // Errors: kInvalidArgument (a topic or an option), kInvalidRecord with the file and the line,
   // unless the error policies skip such records, kNotFound, kIo.
   Status read(const std::vector<InputSource>& sources, FileProgress* progress = nullptr);
@@ -77,6 +79,8 @@ class SortedInput {
     std::uint64_t readable = 0;    // of the lines
     std::uint64_t irrelevant = 0;  // of the lines: the parser returned kSkip
     bool has_keys = false;
+    std::size_t largest_bytes = 0;  // of a key and its value
+    std::string largest_origin = {};
     Timestamp earliest = INT64_MAX;  // of a topic with payload time
     Timestamp latest = kNoTimestamp;
   };
@@ -116,6 +120,7 @@ class SortedInput {
   const std::size_t threads_;
   Timestamp now_ = system_clock().now();  // read again when a row seems to be in the future
   const std::int64_t ahead_max_ms_;
+  std::size_t record_bytes_max_ = SIZE_MAX;
   cli::Notices& notices_;
   const Partitioning partitioning_;
   const std::shared_ptr<SpoolSpace> space_ = std::make_shared<SpoolSpace>();

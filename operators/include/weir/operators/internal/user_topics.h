@@ -44,7 +44,7 @@ struct UserTopics {
   bool has_stores = false;
   // Results depend on the order between input partitions, and any partition count will do.
   bool merges_partitions = false;
-  std::string time_zone;                  // of a calendar window; empty if there is none
+  std::set<std::string> time_zones;       // of the calendar windows
   std::vector<std::string> timer_stores;  // those of the program's own timers
   bool has_lanes = false;
   bool reads_own_topics = false;    // a repartition topic or an output

@@ -26,6 +26,9 @@ struct FileFormat {
   std::string records = {};  ///< A JSON Pointer to the array of records, such as `/features`.
   std::string round = {};  ///< For decimals with too many places: `half-even`, `half-up` or `down`.
   std::uint32_t decompression_mib = 0;  ///< The largest window of zstd and xz; 128 by default.
+  std::string totals_row = {};  ///< A last row of CSV with a label like `Total`: `skip` or `data`.
+  std::string repeated_hour = {};  ///< For times that the clocks show twice: `earlier` or `later`.
+  std::string row_time = {};  ///< `clock` gives rows without an event time that of their reading.
 };
 
 }  // namespace weir
