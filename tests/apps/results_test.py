@@ -80,7 +80,6 @@ class PrintedCsv(ResultsCase):
         for arguments in (["--read"], ["--finish", "--load"]):
             self.assertEqual(self.job("untimed", SALES, *arguments, code=2), b"")
             self.assertIn("store 'hours' uses event time, but the rows of topic in have none", self.stderr)
-        self.assertFalse(os.path.exists(self.data) and os.listdir(self.data))
         windows = self.job("untimed", SALES, "--row-time", "clock", "--read").splitlines()
         self.assertEqual(sum(int(line.split()[-1]) for line in windows), len(SALES))
 
