@@ -256,17 +256,14 @@ TEST(RecordCache, FlushesUpstreamStoresFirst) {
       .group_by_key()
       .reduce(kTexts, join)
       .to_stream()
-      .group_by_key()
-      .count(KvStore<Text, std::int64_t>{"changes"})
-      .to_stream()
-      .map_values([](const std::int64_t& count) { return std::to_string(count); })
+      .to_table(KvStore<Text, Text>{"copies"})
       .to(kOut);
   produce(world, "in", 0, {{"a", "1", 1, {}}, {"a", "2", 2, {}}, {"b", "1", 3, {}}});
   const std::unique_ptr<App> app = world.started(std::move(builder).build());
 
   ASSERT_TRUE(drain(world, *app).ok());
 
-  const std::vector<Output> expected = {{"a", "1", 2, 0}, {"b", "1", 3, 0}};
+  const std::vector<Output> expected = {{"a", join("1", "2"), 2, 0}, {"b", "1", 3, 0}};
   EXPECT_EQ(outputs(world, "out"), expected);
 }
 

@@ -304,7 +304,7 @@ TEST(PrecisionWarnings, CoverJoinsWithAggregates) {
   const auto bars =
       quotes.windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
           .count("bars")
-          .to_stream()
+          .to_stream(kUpdatesAsEvents)
           .group_by([](const Windowed<Text>& window, Number /*count*/) { return window.key; });
   trades.group_by_key().join_asof("j", bars, hours(1), count_of);
   PipelineWorld world;

@@ -56,8 +56,18 @@ TEST(Planner, KeepsTheOrderOfCountsForAFunctionWithState) {
         Keyed<Text, Text, Text>{"last"},
         [](const Record<Text, std::int64_t>& record, auto& key) { key.state() = record.key; });
   };
-  EXPECT_THAT(choices(define), HasSubstr("no; a later operator depends on the order"));
+  EXPECT_THAT(choices(define), HasSubstr("no; each update of the count is used"));
   EXPECT_THAT(choices(define, {}, &kOnAFile), Not(HasSubstr("yes; equal keys")));
+}
+
+TEST(Planner, KeepsTheOrderOfCountsForATableOfTheLastOne) {
+  const auto define = [](const Words& words) {
+    words.count("counts")
+        .to_stream()
+        .select_key([](std::int64_t /*count*/) { return Text("all"); })
+        .to_table(KvStore<Text, std::int64_t>{"last"});
+  };
+  EXPECT_THAT(choices(define), HasSubstr("no; a later operator depends on the order"));
 }
 
 TEST(Planner, LeavesTheCopyOfAUsersTopicToItsReadersChecks) {

@@ -29,7 +29,7 @@ Topology windows(Emit emit, Shape shape = Shape::kTable) {
   const auto counts = keys.windowed_by(TimeWindows::tumbling(std::chrono::hours(1), kNoGrace))
                           .emit(emit)
                           .count({"windows"})
-                          .to_stream();
+                          .to_stream(kUpdatesAsEvents);
   if (shape == Shape::kSummed) {
     counts
         .map([](const Windowed<Text>& window, const std::optional<Long>& count) {
