@@ -170,6 +170,7 @@ struct Reset {
   std::vector<std::string> topics;               // to delete
   std::vector<Offsets> groups;
   bool is_to_start = true;  // every input runs again from offset 0
+  Status gap;               // of check_inputs_remain()
 };
 
 bool is_from_deleted_topic(const Reset& reset, const StoredDeadLetter& letter) {
@@ -281,6 +282,9 @@ Result<Reset> plan_reset(LogHandle& log, const ApplicationPlan& plan, const Offs
   for (const ApplicationPlan::Lanes& lanes : plan.lanes) {
     WEIR_TRY(add(&lanes));
   }
+  reset.gap = check_inputs_remain(log.backend(), plan, target, moves);
+  WEIR_TRY(reset.gap.ok() || reset.gap.error().code() == Errc::kOffsetOutOfRange ? Status()
+                                                                                 : reset.gap);
   for (const std::string& remark : remarks_on_inputs(admin, plan, target, moves)) {
     say("{}: {}\n", kProgram, remark);
   }
@@ -382,7 +386,9 @@ Status reset_application(LogHandle& log, const CommonOptions& common,
   WEIR_TRY_ASSIGN(const auto lock, lock_folder(folder));
   WEIR_TRY(check_no_instances(access_of(log, common), plan));
   WEIR_TRY_ASSIGN(const Reset reset, plan_reset(log, plan, target.value_or(OffsetTarget{})));
+  const bool is_refused = !reset.gap.ok() && !options.accept_loss;
   if (options.execute) {
+    WEIR_TRY(is_refused ? reset.gap : Status());
     if (Status done = execute_reset(log, folder, reset); !done.ok()) {
       return std::move(done).error().with_context(
           fmt::format("the reset of application {} is not complete; do not start it, run the reset "
@@ -392,7 +398,8 @@ Status reset_application(LogHandle& log, const CommonOptions& common,
   }
   print_reset(common, options, join_path(folder.state_dir, folder.application_id), reset);
   if (!options.execute && !common.quiet) {
-    say("{}: nothing was changed; add --execute to do this\n", kProgram);
+    say("{}: nothing was changed; add --execute{} to do this\n", kProgram,
+        is_refused ? " --accept-loss" : "");
   }
   if (options.execute && common.is_cluster() && !common.quiet) {
     say("{}: before restarting, also delete {} from the state directory of every other instance\n",

@@ -171,6 +171,7 @@ struct AppResetOptions {
   std::string application;
   OffsetTargetOptions target;  // of the input topics; to the earliest without one
   bool execute = false;
+  bool accept_loss = false;
 };
 int app_reset(const CommonOptions& common, const AppResetOptions& options);
 

@@ -88,6 +88,8 @@ void define_app(CommandLine& line) {
       app_reset);
   add_application_id(command, options.application);
   add_offset_target(command, options.target);
+  command.add_flag("--accept-loss", options.accept_loss,
+                   "Reset although input from which the state was computed has been deleted");
   add_execute(command, options.execute);
 }
 

@@ -1,5 +1,7 @@
 #include "apps/weir/reset_inputs.h"
 
+#include <weir/operators/internal/gaps.h>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -75,6 +77,33 @@ Result<std::vector<OffsetMove>> plan_input_moves(Admin& admin, const Application
     moves.insert(moves.end(), own.begin(), own.end());
   }
   return moves;
+}
+
+Status check_inputs_remain(Backend& log, const ApplicationPlan& plan, const OffsetTarget& target,
+                           const std::vector<OffsetMove>& moves) {
+  const bool may_want_deleted =
+      target.kind == OffsetTarget::Kind::kEarliest || target.kind == OffsetTarget::Kind::kTime;
+  WEIR_TRY_ASSIGN(const auto firsts, internal::read_first_offsets(log, plan.application_id));
+  for (const OffsetMove& move : moves) {
+    const InputUse use = use_of_input(plan, move.partition.topic);
+    if (move.next == Offset(0) || (use.states.empty() && use.outputs.empty()) ||
+        !(may_want_deleted || use.is_table)) {
+      continue;
+    }
+    WEIR_TRY_ASSIGN(TopicDescription topic, log.admin().describe_topic(move.partition.topic));
+    WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets(move.partition));
+    const auto first = firsts.find(move.partition);
+    const std::string deleted = internal::deleted_offsets(
+        move.partition, first == firsts.end() ? Offset(0) : first->second, offsets.log_start);
+    if (!deleted.empty() && move.next <= offsets.log_start &&
+        !(use.is_table && topic.config["cleanup.policy"] == "compact")) {
+      return Error(Errc::kOffsetOutOfRange,
+                   fmt::format("{}, so {} cannot be computed again; to reset without them, add "
+                               "--accept-loss",
+                               deleted, dependents_text(use)));
+    }
+  }
+  return {};
 }
 
 std::vector<std::string> remarks_on_inputs(Admin& admin, const ApplicationPlan& plan,

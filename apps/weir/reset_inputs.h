@@ -17,6 +17,12 @@ Result<std::vector<report::OffsetMove>> plan_input_moves(Admin& admin, const App
                                                          const ApplicationPlan::Lanes* reader,
                                                          const report::OffsetTarget& target);
 
+// A reset must not replace state with one that lacks deleted input, unless its target skips that.
+// Errors: kOffsetOutOfRange, which names --accept-loss; the log's.
+Status check_inputs_remain(Backend& log, const ApplicationPlan& plan,
+                           const report::OffsetTarget& target,
+                           const std::vector<report::OffsetMove>& moves);
+
 // Notes and warnings for the user, each a line.
 std::vector<std::string> remarks_on_inputs(Admin& admin, const ApplicationPlan& plan,
                                            const report::OffsetTarget& target,

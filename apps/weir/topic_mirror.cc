@@ -5,6 +5,7 @@
 #include "apps/weir/mirror_placement.h"
 #include "apps/weir/mirror_target.h"
 
+#include <weir/operators/internal/gaps.h>
 #include <weir/runtime/internal/current_metadata.h>
 #include <weir/runtime/internal/topic_adoption.h>
 #include <weir/runtime/murmur2.h>
@@ -324,8 +325,7 @@ Status TopicMirror::skip_deleted(const TopicPartition& partition, Offset log_sta
     return {};
   }
   const std::string loss =
-      fmt::format("offsets {} to {} of {} were deleted before they were copied", next.value(),
-                  log_start.value() - 1, partition.to_string());
+      internal::deleted_offsets(partition, next, log_start) + " before they were copied";
   if (!context_.options.accept_loss) {
     return Error(Errc::kOffsetOutOfRange, loss + "; add --accept-loss to continue after them");
   }

@@ -154,6 +154,9 @@ Status App::Impl::check_options() const {
   for (const Property<AppOptions>& property : app_properties()) {
     as_text.emplace(property.name, property_text(property, options));
   }
+  if (options.auto_offset_reset.empty()) {
+    as_text.erase("auto.offset.reset");
+  }
   WEIR_TRY(AppOptions::parse(as_text).status());
   if (options.state_dir.empty()) {
     return Error(Errc::kInvalidConfig, "state.dir must name a folder for the application's state");
@@ -365,6 +368,7 @@ Status App::Impl::finish(MonotonicTime until, Duration deadline) {
   Status outcome = core_.stop_outcome();
   if (outcome.ok()) {
     purger_.finish();
+    core_.note_last_commits();
     // Before the members leave, or a tool would take this for a crash.
     recorder_.finish(until - core_.now());
   }

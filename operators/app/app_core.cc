@@ -102,7 +102,8 @@ Status AppCore::open() {
   WEIR_TRY(peers_.open(directory_->process_id(), order_.is_wanted() ? RepartitionOrder::kEventTime
                                                                     : RepartitionOrder::kArrival));
   order_.warn_unordered();
-  topics_ = std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_);
+  topics_ =
+      std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_, environment_);
   for (PlacementScope& scope : placement_scopes(plan(), options_)) {
     guards_.push_back(std::make_unique<PlacementGuard>(backend_, std::move(scope)));
   }
@@ -388,12 +389,19 @@ void AppCore::supervise() {
   } else {
     check_missing_topics();
     follow_peers();
+    topics_->follow_commits(commits_.all(), GapCheck::Urgency::kRoutine);
     time_monitor_.warn([this] { return describe_tasks(options_.application_id); },
                        [this](const TopicPartition& input) { return lead_of(input); });
     retention_.check(time_monitor_.take_oldest_times());
   }
   const MutexLock lock(mutex_);
   supervisor_.end_duty();
+}
+
+void AppCore::note_last_commits() {
+  if (topics_ != nullptr) {
+    topics_->follow_commits(commits_.all(), GapCheck::Urgency::kFinal);
+  }
 }
 
 bool AppCore::may_skip_check(MonotonicTime checked_at, Duration pause_max) const {
@@ -468,7 +476,8 @@ void AppCore::handle_rebalance_failure(Error error) {
   const Errc code = error.code();
   bool is_final = code == Errc::kInvalidConfig || code == Errc::kUnknownTopic ||
                   code == Errc::kInvalidTopic || code == Errc::kReadOnly ||
-                  code == Errc::kInvalidArgument || code == Errc::kUnsupported;
+                  code == Errc::kInvalidArgument || code == Errc::kUnsupported ||
+                  code == Errc::kOffsetOutOfRange;
   {
     const MutexLock lock(mutex_);
     const std::chrono::milliseconds timeout(options_.task_timeout_ms);
@@ -602,15 +611,9 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known,
 Status AppCore::load_states() {
   WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> recorded, directory_->read_plan());
   std::vector<RecordedState> states = states_of(recorded.value_or(RecordedPlan()));
-  std::vector<std::string> task_changelogs;
   for (const RecordedState& state : states) {
     WEIR_TRY(check_offsets_exist(backend_, state.group, {state.changelog}));
-    if (state.group == options_.application_id) {
-      task_changelogs.push_back(state.changelog);
-    }
   }
-  warn_of_reset_offsets(backend_, options_.application_id, task_changelogs)
-      .ignore("the tasks report a log that cannot be read");
   const MutexLock lock(mutex_);
   states_ = std::move(states);
   return {};

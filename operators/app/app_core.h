@@ -136,6 +136,8 @@ class AppCore {
   // assignment once all threads let go. Called by each thread between its steps; one at a time does
   // the work.
   void supervise();
+  // Call it after a clean stop of all threads.
+  void note_last_commits();
   // Something has happened that others may follow: a commit, a rebalance or a growth.
   void note_activity() { active_at_.store(now(), std::memory_order_relaxed); }
   // Whether the instance has been idle for so long that a check of a remote log can be left out.

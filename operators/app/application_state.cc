@@ -1,3 +1,4 @@
+#include "operators/app/input_note.h"
 #include "operators/commit/lane_map_topic.h"
 #include "operators/commit/redrive_topic.h"
 #include "operators/commit/state_directory.h"
@@ -242,6 +243,7 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
   }
   WEIR_TRY_ASSIGN(const auto runs, internal::read_runs_of(log, folder.application_id));
   WEIR_TRY(internal::write_application_runs(log, folder.application_id, runs, {}));
+  WEIR_TRY(registry.put_note(internal::InputNote::key(folder.application_id), ""));
   return registry.reset_plan(folder.application_id, plan->generation);
 }
 

@@ -153,26 +153,6 @@ PlansOwner as_plans_owner(const Plan& plan, const AppOptions& options, StateDire
   return owner;
 }
 
-// Without committed offsets, the first start has not created its topics yet.
-void warn_of_deleted_changelogs(Admin& admin, const RecordedPlan& next, const KnownTopics& known,
-                                const Migration& migration, const RecordedPlan& recorded) {
-  for (const RecordedPlan::Store& store : recorded.stores) {
-    if (known.contains(store.changelog_topic) ||
-        migration.dropped_topics.contains(store.changelog_topic) ||
-        std::ranges::count(next.stores, store.changelog_topic,
-                           &RecordedPlan::Store::changelog_topic) == 0) {
-      continue;
-    }
-    const Result<std::vector<PartitionOffset>> offsets = admin.group_offsets(next.application_id);
-    if (offsets.ok() && !offsets->empty()) {
-      WEIR_WARN(
-          "a changelog was deleted, so its store starts empty where this instance has no "
-          "checkpoint; run `weir app reset` to compute it again application={} store={} topic={}",
-          next.application_id, store.name, store.changelog_topic);
-    }
-  }
-}
-
 void warn_of_shared_outputs(const Plan& plan, const std::string& id, const PlanRegistry& registry) {
   const OutputTypes outputs = output_types(plan);
   for (const std::string& other : registry.application_ids()) {
@@ -371,15 +351,18 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));
   WEIR_TRY(check_same_families(next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
+  WEIR_TRY(gaps_.has_value()
+               ? gaps_->check(migrator_.registry(), migrator_.recorded(), next, migration)
+               : Status());
 
   WEIR_TRY(correct_settings(log_.admin(), next, known, migration, migrator_.recorded()));
   if (migrator_.registry().topic() == kPlansTopic && known.contains(kPlansTopic)) {
     correct_shared_plans_settings(log_.admin());
   }
-  warn_of_deleted_changelogs(log_.admin(), next, known, migration, migrator_.recorded());
   WEIR_TRY(rewind_recreated_inputs(topics, known));
   WEIR_TRY(migrator_.apply(migration, std::move(next), topics.internal_topics));
   WEIR_TRY(create_topics(topics));
+  WEIR_TRY(gaps_.has_value() ? gaps_->record(migrator_.recorded()) : Status());
   are_families_recorded_ = migrator_.recorded().reads_families;
   WEIR_TRY_ASSIGN(KnownTopics created, list_topics());
   for (const RecordedPlan::SourceTopic& input : migrator_.recorded().source_topics) {
@@ -434,6 +417,13 @@ Status InternalTopicManager::create_tasks_topic(const std::string& name,
   Status grown = topic.partitions < families ? admin.grow_topic(name, families) : Status();
   // Another instance was faster.
   return !grown.ok() && grown.error().code() == Errc::kInvalidArgument ? Status() : grown;
+}
+
+void InternalTopicManager::follow_commits(const std::map<TopicPartition, Offset>& commits,
+                                          GapCheck::Urgency urgency) {
+  if (gaps_.has_value()) {
+    gaps_->follow(commits, urgency).ignore("a later call or start notes the commits");
+  }
 }
 
 Result<bool> InternalTopicManager::record_families() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/app/gap_check.h"
 #include "operators/app/topic_plan.h"
 #include "operators/instances/peers.h"
 #include "operators/upgrade/state_migrator.h"
@@ -22,22 +23,28 @@ class InternalTopicManager {
   };
 
   InternalTopicManager(const Plan& plan, const AppOptions& options, Backend& log,
-                       StateDirectory& directory)
+                       StateDirectory& directory, const Environment& environment)
       : plan_(plan),
         options_(options),
         log_(log),
         directory_(directory),
-        migrator_(log, directory, options) {}
+        migrator_(log, directory, options) {
+    if (environment.keeps_state) {
+      gaps_.emplace(plan, options, log, directory, environment.clock);
+    }
+  }
 
   // Requires: no task of the application is open, and none of its transactions.
-  // Errors: kUnknownTopic (an output), kInvalidConfig and kLocked (another instance must stop
-  // first), before anything is written; the log's.
+  // Errors: kUnknownTopic (an output), kInvalidConfig, kOffsetOutOfRange (a gap) and kLocked
+  // (another instance must stop first), before anything is written; the log's.
   Result<Prepared> prepare(RepartitionOrder order);
   // Creates the tasks topic of an input, or grows it. Errors: the log's.
   Status create_tasks_topic(const std::string& name, std::int32_t families) const;
   // Sets RecordedPlan::reads_families while tasks run. Returns false if another instance has divided
   // an input differently since prepare().
   Result<bool> record_families();
+  // See GapCheck::follow(). A failure is left to a later call or start.
+  void follow_commits(const std::map<TopicPartition, Offset>& commits, GapCheck::Urgency urgency);
 
  private:
   Result<KnownTopics> list_topics() const;
@@ -54,6 +61,7 @@ class InternalTopicManager {
   Backend& log_;
   StateDirectory& directory_;
   StateMigrator migrator_;
+  std::optional<GapCheck> gaps_;  // none for a run that cannot resume
   bool are_families_recorded_ = false;
   bool is_starting_ = true;  // only a start splits tasks
 };

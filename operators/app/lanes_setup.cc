@@ -3,6 +3,7 @@
 #include "operators/commit/guarantee.h"
 #include "operators/query/store_registry.h"
 
+#include <weir/operators/internal/gaps.h>
 #include <weir/operators/internal/run_observer.h>
 #include <weir/runtime/internal/error_text.h>
 #include <weir/runtime/logger.h>
@@ -138,8 +139,10 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
     options.state_bytes_max = static_cast<std::size_t>(app.store_hot_max_bytes);
   }
   // An internal topic is always read whole: its first records are this application's own.
+  const bool skips_gaps =
+      app.auto_offset_reset.empty() && accepts_loss(app.accepted_changes, source);
   options.auto_offset_reset =
-      plan.is_repartition_topic(source) ? "earliest" : app.auto_offset_reset;
+      plan.is_repartition_topic(source) || skips_gaps ? "earliest" : app.auto_offset_reset;
   if (options.app_id.empty()) {
     options.app_id = application_id;
   }

@@ -237,9 +237,10 @@ Status TaskInputs::add(const NewInput& added, const std::optional<CommittedOffse
   if (metadata.ok() && state == TaskState::kStarting) {
     task.times().restore(metadata->processors);
   }
-  // A reset to the latest offset must be committed: repeating it after a crash would skip records.
+  // Repeating a reset to the latest offset after a crash would skip records, and a gap is accepted
+  // only once, so both are committed.
   const bool commits_start =
-      offset_reset_of(core_.options().auto_offset_reset) == OffsetReset::kLatest;
+      core_.options().auto_offset_reset == "latest" || (committed && start > last.offset);
   inputs_.push_back({.task = &task,
                      .fifo = fifo,
                      .partition = partition,
@@ -276,9 +277,11 @@ Result<Offset> TaskInputs::start_of(const TopicPartition& partition,
                     core_.backend().admin().epoch_end_offset(partition, committed->leader_epoch));
   }
   // All records of an internal topic belong to this application.
-  const OffsetReset reset = core_.is_repartition(partition.topic)
-                                ? OffsetReset::kEarliest
-                                : offset_reset_of(core_.options().auto_offset_reset);
+  const OffsetReset reset =
+      core_.is_repartition(partition.topic)
+          ? OffsetReset::kEarliest
+          : offset_reset_of(core_.options().auto_offset_reset, core_.options().accepted_changes,
+                            partition.topic);
   Result<StartDecision> start = decide_start(partition, facts, reset);
   if (!start.ok()) {
     is_start_refused_ = true;

@@ -38,7 +38,7 @@ class TaskInputs {
   Status remove(const std::set<TaskId>& tasks);
   void close();
   void wake();
-  // There is no valid offset and auto.offset.reset is none.
+  // There is no valid offset, and auto.offset.reset does not provide one.
   bool is_start_refused() const { return is_start_refused_; }
 
   // Waits up to `timeout`, unless a task has records to process.

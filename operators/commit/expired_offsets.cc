@@ -2,11 +2,7 @@
 
 #include "operators/commit/log_scan.h"
 
-#include <weir/runtime/logger.h>
-
 #include <fmt/format.h>
-
-#include <algorithm>
 
 namespace weir::internal {
 namespace {
@@ -38,30 +34,6 @@ Status check_offsets_exist(Backend& backend, const std::string& group,
                       "twice. Choose where to continue with `weir group reset {0}`, or discard the "
                       "state with `weir app reset`",
                       group, *changelog));
-    }
-  }
-  return {};
-}
-
-Status warn_of_reset_offsets(Backend& backend, const std::string& group,
-                             const std::vector<std::string>& changelogs) {
-  if (changelogs.empty()) {
-    return {};
-  }
-  WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets, backend.admin().group_offsets(group));
-  const auto reset = std::ranges::find_if(
-      offsets, [](const PartitionOffset& one) { return one.second.metadata.empty(); });
-  for (auto changelog = changelogs.begin(); reset != offsets.end() && changelog != changelogs.end();
-       ++changelog) {
-    WEIR_TRY_ASSIGN(const bool has_state, has_live_entries(backend, *changelog));
-    if (has_state) {
-      WEIR_WARN(
-          "an offset was set by a tool while the stores kept their state: records that are read "
-          "again are applied twice, stream time starts anew, and the rest of a release of window "
-          "results that a crash interrupted is lost; `weir app reset` recomputes the state "
-          "group={} partition={} offset={}",
-          group, reset->first.to_string(), reset->second.offset.value());
-      break;
     }
   }
   return {};

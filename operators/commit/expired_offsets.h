@@ -13,9 +13,4 @@ namespace weir::internal {
 Status check_offsets_exist(Backend& backend, const std::string& group,
                            const std::vector<std::string>& changelogs);
 
-// Kafka's tools reset offsets without metadata, and so erase the times of a task and its place in a
-// paused release. Logs a warning if the group has such an offset and a changelog has state.
-Status warn_of_reset_offsets(Backend& backend, const std::string& group,
-                             const std::vector<std::string>& changelogs);
-
 }  // namespace weir::internal

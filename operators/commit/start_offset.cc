@@ -1,5 +1,7 @@
 #include "operators/commit/start_offset.h"
 
+#include <weir/operators/internal/gaps.h>
+
 #include <fmt/format.h>
 
 namespace weir::internal {
@@ -39,7 +41,11 @@ Result<StartDecision> set_back(const TopicPartition& partition, const StartFacts
 
 }  // namespace
 
-OffsetReset offset_reset_of(const std::string& setting) {
+OffsetReset offset_reset_of(const std::string& setting, const std::string& accepted_changes,
+                            const std::string& topic) {
+  if (setting.empty() && !accepts_loss(accepted_changes, topic)) {
+    return OffsetReset::kUnset;
+  }
   if (setting == "latest") {
     return OffsetReset::kLatest;
   }
@@ -56,6 +62,12 @@ Result<StartDecision> decide_start(const TopicPartition& partition, const StartF
   }
   const Offset committed = facts.committed->offset;
   if (committed < facts.log.log_start) {
+    if (reset == OffsetReset::kUnset) {
+      Gaps gaps("");
+      gaps.add(partition.topic, deleted_offsets(partition, committed, facts.log.log_start) +
+                                    " before they were read");
+      return gaps.status().error();
+    }
     if (reset == OffsetReset::kNone) {
       return no_valid_offset(partition, fmt::format("committed offset {}", committed.value()),
                              facts);

@@ -9,8 +9,10 @@
 
 namespace weir::internal {
 
-enum class OffsetReset { kEarliest, kLatest, kNone };
-OffsetReset offset_reset_of(const std::string& setting);
+enum class OffsetReset { kUnset, kEarliest, kLatest, kNone };
+// If the setting is empty, the entry loss:TOPIC has the effect of `earliest`.
+OffsetReset offset_reset_of(const std::string& setting, const std::string& accepted_changes,
+                            const std::string& topic);
 
 struct StartFacts {
   std::optional<CommittedOffset> committed;
@@ -27,9 +29,9 @@ struct StartDecision {
 };
 
 // Where an input partition is read from (Kafka's auto.offset.reset). Pure.
-//   no commit           earliest | latest; none: an error
-//   below the log       earliest | latest, and a warning that says how many records are gone; none:
-//                       an error that names both offsets
+//   no commit           earliest, also if unset | latest; none: an error
+//   below the log       earliest | latest, and a warning that says how many records are gone; none
+//                       or unset: an error that names both offsets
 //   beyond the end      of its epoch or of the log: set back to that end, with a warning; none: an
 //                       error
 // Errors: kOffsetOutOfRange.

@@ -31,9 +31,14 @@ Result<StartDecision> CheckedGroup::decide(const TopicPartition& partition, Star
       !committed.has_value() && (families_.layout(partition.topic).is_gated(partition.partition) ||
                                  (lead != partition && source_.has_begun(lead)));
   const bool is_redrive = redriven_input(options_, partition).has_value();
-  WEIR_TRY_ASSIGN(
-      StartDecision start,
-      decide_start(partition, facts, is_added || is_redrive ? OffsetReset::kEarliest : reset_));
+  const OffsetReset reset =
+      is_added || is_redrive
+          ? OffsetReset::kEarliest
+          : offset_reset_of(options_.auto_offset_reset, options_.accepted_changes, partition.topic);
+  WEIR_TRY_ASSIGN(StartDecision start, decide_start(partition, facts, reset));
+  if (!is_redrive && committed.has_value() && start.offset > committed->offset) {
+    after_gap_.insert(partition);
+  }
   if (!start.warning.empty()) {
     WEIR_WARN("{}", start.warning);
   }
@@ -148,6 +153,7 @@ Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
     }
     source_.note_offset(partition, offset, FamilySource::Origin::kCommit);
     unrecorded_.erase(partition);
+    after_gap_.erase(partition);
   }
   return {};
 }
@@ -155,19 +161,27 @@ Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
 Status CheckedGroup::poll() {
   WEIR_TRY(group_->poll());
   redrives_.advance();
-  commit_without_progress(unrecorded_families());
+  commit_without_progress(unrecorded_starts());
   commit_without_progress(source_.paused_children());
   return {};
 }
 
 // A member that starts after a growth must know the earlier count and where the parents start, even
 // if they have had no record. In a single process, the growth itself is noticed early enough.
-std::vector<PartitionOffset> CheckedGroup::unrecorded_families() const {
+std::vector<PartitionOffset> CheckedGroup::unrecorded_starts() const {
   std::vector<PartitionOffset> offsets;
   for (const TopicPartition& lead : unrecorded_) {
     const bool is_urgent = log_.is_shared() || families_.layout(lead.topic).has_gated();
     if (auto offset = is_urgent ? source_.offset_of(lead) : std::nullopt; offset.has_value()) {
       offsets.emplace_back(lead, *std::move(offset));
+    }
+  }
+  // A gap is accepted only once.
+  for (const TopicPartition& partition : after_gap_) {
+    if (auto offset = source_.offset_of(partition);
+        offset.has_value() &&
+        std::ranges::count(offsets, partition, &PartitionOffset::first) == 0) {
+      offsets.emplace_back(partition, *std::move(offset));
     }
   }
   return offsets;

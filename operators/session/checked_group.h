@@ -37,8 +37,7 @@ class CheckedGroup final : public Group {
         source_(source),
         redrives_(redrives),
         options_(shared.options),
-        group_id_(shared.options.group),
-        reset_(offset_reset_of(shared.options.auto_offset_reset)) {}
+        group_id_(shared.options.group) {}
 
   Status join(std::vector<std::string> topics, std::string user_data,
               GroupListener& listener) override {
@@ -64,7 +63,7 @@ class CheckedGroup final : public Group {
   // Adds the number of families to the metadata.
   Status note_families(const TopicPartition& partition, CommittedOffset& start,
                        Generations& generations);
-  std::vector<PartitionOffset> unrecorded_families() const;
+  std::vector<PartitionOffset> unrecorded_starts() const;
   // For commits that only change the metadata. After a failure, it does nothing for a second.
   void commit_without_progress(std::span<const PartitionOffset> offsets);
 
@@ -77,9 +76,9 @@ class CheckedGroup final : public Group {
   RedriveSource& redrives_;
   const SessionProcessorOptions& options_;
   std::string group_id_;
-  OffsetReset reset_;
   // Without state, nothing else has the layout: the partitions whose commit lacks it.
   std::set<TopicPartition> unrecorded_;
+  std::set<TopicPartition> after_gap_;  // whose start is not committed yet
   MonotonicTime next_record_{};
 };
 

@@ -81,8 +81,8 @@ class SessionChangelog {
                     AcceptedChanges::parse(options_.accepted_changes));
     if (!accepted.renamed.empty() || !accepted.repartitioned.empty() || !accepted.keyed.empty()) {
       return Error(Errc::kInvalidConfig,
-                   "SessionProcessorOptions::accepted_changes takes only keep:TOPIC, split:TOPIC "
-                   "and discard:TOPIC entries");
+                   "SessionProcessorOptions::accepted_changes takes only keep:TOPIC, split:TOPIC, "
+                   "loss:TOPIC and discard:TOPIC entries");
     }
     is_accepted_ = accepted.kept.contains(input_.topic.name);
     is_split_ = accepted.split.contains(input_.topic.name);

@@ -55,7 +55,7 @@ Status check_processor_options(const SessionProcessorOptions& given) {
                                  : "skips_applied looks into the state: it needs has_state");
   }
   const std::string& reset = given.auto_offset_reset;
-  if (reset != "earliest" && reset != "latest" && reset != "none") {
+  if (!reset.empty() && reset != "earliest" && reset != "latest" && reset != "none") {
     return Error(
         Errc::kInvalidConfig,
         fmt::format("auto.offset.reset is \"{}\": earliest, latest and none are possible", reset));

@@ -39,7 +39,7 @@ bool add_accepted(std::string_view entry, AcceptedChanges& changes) {
     changes.split.insert(name);
   } else if (action == "keyed") {
     changes.keyed.insert(name);
-  } else {
+  } else if (action != "loss") {  // see accepts_loss()
     return false;
   }
   return is_legal_name(name) && !(changes.kept.contains(name) && changes.discarded.contains(name));
@@ -53,12 +53,13 @@ Result<AcceptedChanges> AcceptedChanges::parse(std::string_view text) {
     const std::string_view entry = text.substr(0, text.find_first_of(", "));
     text.remove_prefix(std::min(text.size(), entry.size() + 1));
     if (!entry.empty() && !add_accepted(entry, changes)) {
-      return Error(Errc::kInvalidConfig,
-                   fmt::format("weir.upgrade.accept: '{}' is invalid or contradicts an earlier "
-                               "entry; use a comma-separated list of discard:NAME, keep:NAME, "
-                               "keyed:STORE, rename:OLD=NEW, repartition:TOPIC, split:TOPIC and "
-                               "rewind:time",
-                               entry));
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format("weir.upgrade.accept: '{}' is invalid or contradicts an earlier "
+                      "entry; use a comma-separated list of discard:NAME, keep:NAME, "
+                      "keyed:STORE, loss:NAME, rename:OLD=NEW, repartition:TOPIC, split:TOPIC and "
+                      "rewind:time",
+                      entry));
     }
   }
   return changes;

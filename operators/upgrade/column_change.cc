@@ -237,6 +237,16 @@ std::vector<std::size_t> ColumnChange::kept() const {
   return columns;
 }
 
+std::vector<std::string> ColumnChange::added() const {
+  std::vector<std::string> labels;
+  for (std::size_t i = 0; i < sources.size(); ++i) {
+    if (!sources[i].has_value()) {
+      labels.push_back(after[i].label());
+    }
+  }
+  return labels;
+}
+
 bool ColumnChange::changes_rows() const {
   return kept().size() != std::max(before.size(), after.size());
 }

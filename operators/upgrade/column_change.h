@@ -38,6 +38,8 @@ struct ColumnChange {
   ColumnSources distinct_sources() const;
   // The columns of `after` that continue.
   std::vector<std::size_t> kept() const;
+  // The labels of the others.
+  std::vector<std::string> added() const;
 
   bool changes_rows() const;
   bool changes_states() const;

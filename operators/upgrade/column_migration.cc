@@ -149,22 +149,14 @@ class DistinctMove {
 }  // namespace
 
 std::string ColumnMigration::warning() const {
-  std::vector<std::string> added;
-  for (std::size_t i = 0; i < change.after.size(); ++i) {
-    if (!change.sources[i].has_value()) {
-      added.push_back(change.after[i].label());
-    }
-  }
   std::vector<std::string> removed;
   for (std::size_t i = 0; i < change.before.size(); ++i) {
     if (std::ranges::count(change.sources, i) == 0) {
       removed.push_back(change.before[i].label());
     }
   }
-  return fmt::format(
-      "new columns start empty and omit records processed earlier, and removed ones are deleted "
-      "store={} new=\"{}\" removed=\"{}\"",
-      after.name, fmt::join(added, ", "), fmt::join(removed, ", "));
+  return fmt::format("removed columns are deleted store={} removed=\"{}\"", after.name,
+                     fmt::join(removed, ", "));
 }
 
 Status ColumnMigration::check(Backend& log) const {

@@ -18,7 +18,7 @@ struct ColumnMigration {
   // Null if an upgrade function of the program writes the rows.
   const ColumnSummary* columns = nullptr;
 
-  // Says which columns start empty and which are deleted.
+  // Says which columns are deleted.
   std::string warning() const;
   // Converts the rows without writing them.
   Status check(Backend& log) const;

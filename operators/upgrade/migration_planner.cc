@@ -3,6 +3,7 @@
 #include "operators/upgrade/column_change.h"
 #include "operators/upgrade/companion_stores.h"
 #include "operators/upgrade/emit_change.h"
+#include "operators/upgrade/processed_input.h"
 
 #include <weir/operators/internal/failed_rows.h>
 
@@ -79,6 +80,9 @@ Result<Migration> MigrationPlanner::run() {
     if (!carried.contains(state.changelog)) {
       WEIR_TRY(add_state(state));
     }
+  }
+  if (const Status gaps = gaps_.status(); !gaps.ok()) {
+    conflicts_.push_back(gaps.error().message());
   }
   if (!conflicts_.empty()) {
     return Error(
@@ -190,11 +194,43 @@ Status MigrationPlanner::add_state(const RecordedState& state) {
                     state.changelog));
     return carry_state({state, state});
   }
-  if (!before_.sub_topologies.empty() && !state.name.ends_with(kFailedRowsSuffix)) {
-    migration_.warnings.push_back(fmt::format(
-        "new state starts empty and omits records processed earlier name={}", state.name));
-  }
+  // State that replaces some of the same name has either lost nothing or been discarded.
+  WEIR_TRY(is_vacated ? Status() : check_new_state(state));
   return check_empty_start(state);
+}
+
+Status MigrationPlanner::check_new_state(const RecordedState& state) {
+  // The other stores of columns are judged with their rows.
+  const auto completes_rows = [&](const PlanNode& node) {
+    return std::ranges::count(node.stores, state.name) > 0 && node.stores.front() != state.name &&
+           parts_.plan.store(node.stores.front()).columns != nullptr;
+  };
+  if (state.name.ends_with(kFailedRowsSuffix) ||
+      std::ranges::any_of(parts_.plan.nodes, completes_rows)) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const std::string processed,
+                  find_processed_input(parts_.log.admin(), before_, after_, state.name));
+  if (!processed.empty()) {
+    gaps_.add(state.name,
+              fmt::format("the new state of {} would omit {}", state.label(), processed));
+  }
+  return {};
+}
+
+Status MigrationPlanner::check_new_columns(const ColumnMigration& columns) {
+  const std::vector<std::string> added = columns.change.added();
+  if (added.empty() ||
+      before_.conversions.contains(column_conversion_key(columns.before.changelog))) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const std::string processed,
+                  find_processed_input(parts_.log.admin(), before_, after_, columns.after.name));
+  gaps_.add(columns.after.name,
+            fmt::format("the new column {} of {} would omit {}", fmt::join(added, " and "),
+                        columns.after.label(),
+                        processed.empty() ? "the records in its rows" : processed));
+  return {};
 }
 
 void MigrationPlanner::add_succession(Succession succession) {
@@ -314,10 +350,10 @@ Status MigrationPlanner::carry_columns(const PlanChanges::State& change,
   migration_.columns.push_back(
       {before, after, *change.columns, change.upgrade == nullptr ? &columns : nullptr});
   WEIR_TRY(migration_.columns.back().check(parts_.log));
-  if (change.columns->changes_rows()) {
+  if (change.columns->kept().size() < change.columns->before.size()) {
     migration_.warnings.push_back(migration_.columns.back().warning());
   }
-  return {};
+  return check_new_columns(migration_.columns.back());
 }
 
 Status MigrationPlanner::refuse_state(const Migration::State& state, const std::string& conflict) {

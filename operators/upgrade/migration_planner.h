@@ -6,6 +6,8 @@
 #include "operators/upgrade/offset_handover.h"
 #include "operators/upgrade/task_inheritance.h"
 
+#include <weir/operators/internal/gaps.h>
+
 #include <set>
 #include <string>
 #include <vector>
@@ -42,6 +44,8 @@ class MigrationPlanner {
   Status drop_state(const RecordedState& state, const std::string& conflict);
   void lose_data(const std::string& topic, const std::string& conflict);
   Status add_state(const RecordedState& state);
+  Status check_new_state(const RecordedState& state);
+  Status check_new_columns(const ColumnMigration& columns);
   Status refuse_state(const Migration::State& state, const std::string& conflict);
   Status refuse_separated_stores();
   Status carry_state(const PlanChanges::State& change);
@@ -61,6 +65,7 @@ class MigrationPlanner {
   MoveCheck check_;
   Migration migration_;
   std::vector<std::string> conflicts_;
+  Gaps gaps_{parts_.options.accepted_changes};
   bool needs_repartition_ = false;  // an input has grown, so deleting the state would not help
 };
 

@@ -192,8 +192,7 @@ Status PlanRegistry::end_move(const std::string& changelog) {
 }
 
 std::string PlanRegistry::saved_times(const std::string& group, const std::string& topic) const {
-  const auto found = entries_.find(fmt::format("times/{}/{}", group, topic));
-  return found == entries_.end() ? std::string() : found->second;
+  return note(fmt::format("times/{}/{}", group, topic));
 }
 
 Status PlanRegistry::save_times(const std::string& group, const std::string& topic,
@@ -203,8 +202,7 @@ Status PlanRegistry::save_times(const std::string& group, const std::string& top
 }
 
 std::string PlanRegistry::placement(const std::string& group, const std::string& topic) const {
-  const auto found = entries_.find(placement_key(group, topic));
-  return found == entries_.end() ? std::string() : found->second;
+  return note(placement_key(group, topic));
 }
 
 Status PlanRegistry::put_placement(const std::string& group, const std::string& topic,
@@ -213,12 +211,20 @@ Status PlanRegistry::put_placement(const std::string& group, const std::string& 
 }
 
 std::string PlanRegistry::value_types(const std::string& changelog) const {
-  const auto found = entries_.find("types/" + changelog);
-  return found == entries_.end() ? std::string() : found->second;
+  return note("types/" + changelog);
 }
 
 Status PlanRegistry::put_value_types(const std::string& changelog, const std::string& note) {
   return put("types/" + changelog, note);
+}
+
+std::string PlanRegistry::note(const std::string& key) const {
+  const auto found = entries_.find(key);
+  return found == entries_.end() ? std::string() : found->second;
+}
+
+Status PlanRegistry::put_note(const std::string& key, const std::string& note) {
+  return put(key, note.empty() ? std::nullopt : std::optional(note));
 }
 
 Status PlanRegistry::erase_placements(const std::string& group,

@@ -78,6 +78,11 @@ class PlanRegistry {
   std::string value_types(const std::string& changelog) const;
   Status put_value_types(const std::string& changelog, const std::string& note);
 
+  // The value of an entry that its owner encodes; empty if there is none.
+  std::string note(const std::string& key) const;
+  // An empty note erases the entry. Any other needs no load().
+  Status put_note(const std::string& key, const std::string& note);
+
  private:
   Status find_topic();
   Status put(const std::string& key, const std::optional<std::string>& value);

@@ -91,7 +91,11 @@ class Replays(ShopCase):
         for partition in "012":
             self.weir("produce", "lines", "--partition", partition, stdin=b"old\nold\nnew\n")
             self.weir("topic", "delete-records", "lines", "--partition", partition, "--before", "2")
-        self.assertEqual(self.lines("count_words", "--replay"), ["new\t3"])
+        self.assertEqual(self.lines("count_words", "--replay", code=1), [])
+        self.assertIn("--accept-loss", self.stderr)
+        self.assertEqual(self.lines("count_words", "--replay", "--config", "weir.upgrade.accept=loss:lines"),
+                         ["new\t3"])
+        self.assertEqual(self.lines("count_words", "--replay", "--accept-loss"), ["new\t3"])
         self.assertIn("lines-0 before offset 2, and 4 offsets of its other partitions", self.stderr)
 
     def test_compaction_is_noticed_in_a_folder_of_kafka(self):
@@ -431,3 +435,63 @@ class Resets(ShopCase):
         self.weir("topic", "delete-records", "sales", "--partition", "0", "--before", "90")
         self.weir("app", "reset", "shop")
         self.assertIn("the records of sales-0 before offset 90 have been removed, " + incomplete, self.stderr)
+        self.assertIn("add --execute --accept-loss", self.stderr)
+
+    def test_state_is_not_replaced_by_one_that_lacks_deleted_input(self):
+        self.run_program("fixed", "--load", self.file(sales(0, 100)), "--until-end")
+        self.weir("topic", "delete-records", "sales", "--partition", "0", "--before", "90")
+        topics = self.weir("topic", "list")
+        for target in ((), ("--to-time", "2020-01-01")):
+            self.assert_fails(1, "offsets 0 to 89 of sales-0 were deleted", "--accept-loss",
+                              arguments=("app", "reset", "shop", *target, "--execute"))
+        self.assertEqual(self.weir("topic", "list"), topics)
+        self.weir("app", "reset", "shop", "--execute", "--accept-loss")
+        self.run_program("fixed", "--until-end")
+        self.weir("app", "reset", "shop", "--execute")  # this state has never had those records
+
+
+class Tombstones(ShopCase):
+    def put(self, topic, key, value):
+        self.weir("produce", topic, "--input-format", "json", stdin=json.dumps({"key": key, "value": value}).encode())
+
+    def change_plans(self, *rows):
+        for row in rows:
+            self.put("plans", *row)
+            self.weir("topic", "compact", "plans")
+
+    def join(self, is_remote, *options, code=0):
+        if not is_remote:
+            self.run_program("join", "--until-end", *options, code=code)
+            return
+        serve = self.command("weir", "serve", "--listen", "127.0.0.1:0")
+        with subprocess.Popen(serve, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as server:
+            try:
+                remote = ("--bootstrap-server", server.stdout.readline().split()[-1], "--state-dir", self.folder)
+                done = subprocess.run([os.path.join(BIN, "replay_program"), "join", "--until-end", *remote, *options],
+                                      capture_output=True, text=True, timeout=TIMEOUT, check=False)
+            finally:
+                server.terminate()
+        self.stderr = done.stderr
+        self.assertEqual(done.returncode, code, self.stderr)
+
+    def check(self, is_remote):
+        self.weir("topic", "create", "plans", "--config", "cleanup.policy=compact", "--config", "delete.retention.ms=0")
+        self.weir("topic", "create", "events")
+        self.change_plans(("cy", "old"), ("cy", None), ("ann", "gold"), ("bob", "gold"))
+        self.join(is_remote)
+        self.change_plans(("bob", "iron"), ("bob", "lead"), ("dan", "gold"))  # nothing is lost
+        self.join(is_remote)
+        self.change_plans(("ann", None), ("bob", "tin"), ("dan", "tin"))
+        self.put("events", "ann", "login")
+        self.join(is_remote, code=1)
+        self.assertRegex(self.stderr, "compaction removed tombstones .* plans-0 .*weir.upgrade.accept=loss:plans")
+        self.assertEqual(self.weir("consume", "out"), b"")
+        self.join(is_remote, "--config", "weir.upgrade.accept=loss:plans")
+        self.change_plans(("bob", "iron"), ("bob", "lead"), ("dan", "gold"))
+        self.join(is_remote)
+
+    def test_an_unread_tombstone_that_was_removed_stops_the_start(self):
+        self.check(is_remote=False)
+
+    def test_the_same_through_a_server_which_reports_no_horizon(self):
+        self.check(is_remote=True)

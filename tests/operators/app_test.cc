@@ -256,7 +256,9 @@ TEST(App, SaysHowManyRecordsAreGoneAndGoesOnAtTheEarliest) {
   World world;
   lose_records(world);
   const LogLines lines;
-  const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
+  AppOptions options = world.options();
+  options.auto_offset_reset = "earliest";
+  const std::unique_ptr<App> app = world.make_app(word_count(), options);
   ASSERT_TRUE(app->start().ok());
 
   ASSERT_TRUE(drain(world, *app).ok());
@@ -287,7 +289,9 @@ TEST(App, ResetsWhileItRunsWhenRetentionOvertakesIt) {
   World world;
   world.make_topic("lines", 1);
   world.make_topic("word-counts", 1);
-  const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
+  AppOptions options = world.options();
+  options.auto_offset_reset = "earliest";
+  const std::unique_ptr<App> app = world.make_app(word_count(), options);
   ASSERT_TRUE(app->start().ok());
   world.produce_lines({"a"});
   ASSERT_TRUE(drain(world, *app).ok());
@@ -348,7 +352,6 @@ TEST(App, MakesALostChangelogAgainFromTheCheckpoint) {
     ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
   }  // a crash: without stop()
 
-  EXPECT_THAT(lines.text(), HasSubstr("a changelog was deleted"));
   EXPECT_THAT(lines.text(), HasSubstr("changelog is rebuilt from the checkpoint"));
   std::vector<std::string> all = kText;
   all.emplace_back("a");

@@ -392,6 +392,35 @@ TEST(Receive, ContinuesAfterARestartAndAtARecordForWhichItThrew) {
   EXPECT_THAT(received, ElementsAre(1, 2, 3, 4, 5));
 }
 
+TEST(Receive, GetsNothingTwiceAfterItsOffsetsHaveExpired) {
+  Place place;
+  StartOptions options = place.options("directory");
+  options.partitions = 1;
+  Numbers received;
+  const auto run = [&](const Text& value, bool receives) -> Status {
+    EmbeddedApp app = start(lengths(), options).value();
+    WEIR_TRY(app.send(kIn, "a", value));
+    const auto take = [&](const log::TypedRecord<Text, std::int64_t>& out) {
+      received.push_back(out.value);
+    };
+    return receives ? app.receive(kOut, take) : Status();  // the destructor drains
+  };
+  const auto open_log = [&] { return log::SharedLog::open(options.data, {}).value(); };
+  ASSERT_TRUE(succeeds(run("x", true)));
+  ASSERT_TRUE(succeeds(open_log()->admin().delete_group("app-receive-out")));
+  ASSERT_TRUE(succeeds(run("xx", true)));
+  EXPECT_THAT(received, ElementsAre(1, 2));
+
+  ASSERT_TRUE(succeeds(run("xxx", false)));
+  ASSERT_TRUE(succeeds(open_log()->admin().delete_records({"out", PartitionId(0)}, kNoOffset)));
+  expect_error(run("xxxx", true), Errc::kOffsetOutOfRange, "before the callback got them");
+  options.settings.accepted_changes = "loss:out";
+  ASSERT_TRUE(succeeds(run("xxxxx", true)));
+  options.settings.accepted_changes.clear();
+  ASSERT_TRUE(succeeds(run("xxxxxx", true)));
+  EXPECT_THAT(received, ElementsAre(1, 2, 4, 5, 6));
+}
+
 TEST(Receive, ASlowCallbackDelaysOnlyTheDrain) {
   std::latch may_return(1);
   Numbers received;

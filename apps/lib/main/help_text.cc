@@ -35,7 +35,7 @@ constexpr std::array<HelpGroup, 9> kHelpGroups{{
      "date-format time-zone time-unit comment round decompression-mib as-written speed"},
     {"Results of --read and --replay",
      "output-format readable csv-text from-time to-time why print-store compare allow-loss "
-     "run-lanes"},
+     "accept-loss run-lanes"},
     {"The log", "data bootstrap-server command-config from-dir topic partitions resync"},
     {"The application", "application-id threads config state-dir"},
     {"Monitoring", "http console"},

@@ -1,5 +1,7 @@
 #include "apps/lib/main/history_gaps.h"
 
+#include <weir/operators/internal/gaps.h>
+
 #include <fmt/format.h>
 
 #include <string>
@@ -53,6 +55,27 @@ Result<std::string> compacted_records_of(HistoryLog& history, const std::string&
 }
 
 }  // namespace
+
+Status check_history(HistoryLog& history, const Topology& topology, const AppOptions& options) {
+  const internal::UserTopics topics = internal::user_topics(topology);
+  for (const auto& [name, is_table] : internal::inputs_with_state(topology)) {
+    const auto input = topics.inputs.find(name);
+    const std::string deleted = deleted_records_of(history, name);
+    if (deleted.empty() || input == topics.inputs.end() || input->second.is_global ||
+        internal::accepts_loss(options.accepted_changes, name)) {
+      continue;
+    }
+    WEIR_TRY_ASSIGN(TopicDescription topic, history.admin().describe_topic(name));
+    // Without retention, the rows of a table are removed only on purpose.
+    if (!is_table || topic.config["cleanup.policy"] != "compact") {
+      return Error(Errc::kOffsetOutOfRange,
+                   fmt::format("{}, and later results depend on them; replay without them with "
+                               "--accept-loss, or with weir.upgrade.accept=loss:{}",
+                               deleted, name));
+    }
+  }
+  return {};
+}
 
 Status warn_of_gaps(HistoryLog& history, const internal::UserTopics& topics,
                     const cli::Notices& notices) {

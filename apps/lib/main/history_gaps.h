@@ -3,9 +3,14 @@
 #include "apps/lib/input/notices.h"
 #include "apps/lib/main/history_log.h"
 
+#include <weir/operators/app.h>
 #include <weir/operators/internal/user_topics.h>
 
 namespace weir::main_program {
+
+// Errors: kOffsetOutOfRange if records on which later results depend were deleted, unless the options
+// accept that loss; the log's.
+Status check_history(HistoryLog& history, const Topology& topology, const AppOptions& options);
 
 // Removes the limits of the history, and warns of the input that a live run had or will have, but
 // that a replay cannot read. It reads the compacted topics to find out.

@@ -62,6 +62,8 @@ Status Replay::open(Backend& stored, const cli::Notices& notices) {
   WEIR_TRY_ASSIGN(history_,
                   HistoryLog::open(stored, stored_inputs(trial_.topics), request_.extent));
   WEIR_TRY(skip_unneeded_input(stored));
+  WEIR_TRY(request_.accepts_loss ? Status()
+                                 : check_history(*history_, trial_.topology, trial_.options));
   WEIR_TRY(warn_of_gaps(*history_, trial_.topics, notices));
   WEIR_TRY(create_outputs(stored));
   WEIR_TRY_ASSIGN(log_, log::overlay_topics(*history_, own_));

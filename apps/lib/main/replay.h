@@ -20,6 +20,7 @@ struct ReplayRequest {
   HistoryLog::Extent extent = HistoryLog::Extent::kComplete;
   // Receives how many offsets of the input are processed, and how many there are.
   std::function<void(std::int64_t done, std::int64_t total)> on_progress = {};
+  bool accepts_loss = false;  // of all inputs; the options can accept that of single ones
 };
 
 // A Trial whose inputs are the committed history in another log (docs/adr/0060).
@@ -40,7 +41,8 @@ class Replay {
   const internal::ReplayPlan& plan() const { return plan_; }
   const Selection& selection() const { return request_.selection; }
 
-  // Fixes the history at what `stored` has now, and warns of what it lacks. Errors: the log's.
+  // Fixes the history at what `stored` has now, and warns of what it lacks.
+  // Errors: those of check_history(); the log's.
   Status open(Backend& stored, const cli::Notices& notices);
 
   // These require open().

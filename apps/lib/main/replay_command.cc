@@ -97,7 +97,7 @@ Result<int> print_replay(const cli::StreamProgram& program, const cli::StreamOpt
       Replay::prepare(scratch->path(), topology, settings,
                       {flags.selection, flags.runs_lanes,
                        is_bucket ? HistoryLog::Extent::kPartial : HistoryLog::Extent::kComplete,
-                       std::bind_front(&ReplayProgress::show, &progress)}));
+                       std::bind_front(&ReplayProgress::show, &progress), flags.accepts_loss}));
   const auto end_work = [&] {
     replay.reset();
     scratch.reset();

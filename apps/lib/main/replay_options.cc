@@ -81,6 +81,9 @@ void add_replay_options(CLI::App& app, ReplayFlags& flags, cli::StreamOptions& o
                "that the application still withholds; exit with 0 only if they do not")
       ->needs(replay)
       ->excludes("--from-dir", "--print-store", "--why", "--allow-loss");
+  app.add_flag("--accept-loss", flags.accepts_loss,
+               "Replay although input that the results need has been deleted")
+      ->needs(replay);
   app.add_flag("--run-lanes", flags.runs_lanes,
                "Let a replay call the handlers of lanes, which may call other services")
       ->needs(replay);

@@ -12,6 +12,7 @@ struct ReplayFlags {
   bool replays = false;
   bool compares = false;
   bool runs_lanes = false;
+  bool accepts_loss = false;
   Selection selection;
 };
 

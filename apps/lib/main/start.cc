@@ -247,7 +247,8 @@ Status EmbeddedApp::Impl::receive(const std::string& topic, Delivery deliver) {
                   TopicReceiver::open(backend(), app_->options(), topic,
                                       {.deliver = std::move(deliver),
                                        .on_failure = std::bind_front(&Impl::fail, this),
-                                       .turn = &turn_}));
+                                       .turn = &turn_,
+                                       .can_resume = !log_.is_in_memory()}));
   receivers_.emplace(topic, std::move(receiver));
   return {};
 }

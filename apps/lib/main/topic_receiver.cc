@@ -42,6 +42,16 @@ Result<std::unique_ptr<TopicReceiver>> TopicReceiver::open(Backend& log, const A
   std::unique_ptr<TopicReceiver> receiver(
       new TopicReceiver(log, topic, options.group_id, std::move(parts)));
   receiver->retry_time_max_ = std::chrono::milliseconds(app.task_timeout_ms);
+  if (receiver->parts_.can_resume) {
+    internal::Gaps gaps(app.auto_offset_reset.empty() || app.auto_offset_reset == "none"
+                            ? app.accepted_changes
+                            : "loss:" + topic);
+    WEIR_TRY(receiver->note_
+                 .emplace(log, internal::ReceiverNote::Names{app.application_id, options.group_id,
+                                                             topic})
+                 .resume(gaps));
+    WEIR_TRY(gaps.status());
+  }
   WEIR_TRY_ASSIGN(receiver->consumer_, log::Consumer::open(log, std::move(options)));
   WEIR_TRY(receiver->consumer_->subscribe(std::vector<std::string>{topic}));
   receiver->thread_ = std::thread(&TopicReceiver::run, receiver.get());
@@ -114,6 +124,9 @@ void TopicReceiver::run() {
   } else {
     consumer_->close().ignore("the first error is reported");
   }
+  if (note_.has_value() && (done.ok() || !is_retriable(done.error().code()))) {
+    note_->save().ignore("a start without offsets is then refused, or is the first");
+  }
   if (!done.ok()) {
     parts_.on_failure(std::move(done).error().with_context("receive topic " + topic_));
   }
@@ -126,6 +139,12 @@ Status TopicReceiver::step() {
   WEIR_TRY(deliver(records));
   if (commits) {
     consumer_->commit().ignore("the automatic commits repeat it");
+  }
+  has_delivered_ = has_delivered_ || !records.empty();
+  if (const MonotonicTime now = system_clock().monotonic();
+      has_delivered_ && note_.has_value() && now >= next_note_) {
+    next_note_ = now + kReceiverPoll;
+    note_->note_run().ignore("it is tried again");
   }
   return {};
 }

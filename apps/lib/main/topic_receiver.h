@@ -2,12 +2,14 @@
 
 #include <weir/log/consumer.h>
 #include <weir/operators/app.h>
+#include <weir/operators/internal/gaps.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -27,9 +29,12 @@ class TopicReceiver {
     std::function<void(Error)> on_failure;  // called at most once; the delivery has then ended
     // Held during `deliver`, so that the callbacks of all topics run one at a time.
     Mutex* turn = nullptr;
+    bool can_resume = true;  // false for a log in memory
   };
 
-  // `log` and `parts.turn` outlive the result. Errors: kUnknownTopic, and those of the consumer.
+  // `log` and `parts.turn` outlive the result.
+  // Errors: kUnknownTopic; kOffsetOutOfRange if records were deleted before it got them; those of
+  // ReceiverNote::resume() and of the consumer.
   static Result<std::unique_ptr<TopicReceiver>> open(Backend& log, const AppOptions& app,
                                                      const std::string& topic, Parts parts);
   ~TopicReceiver() { stop(); }
@@ -61,6 +66,9 @@ class TopicReceiver {
   const Parts parts_;
   Duration retry_time_max_{};
   std::unique_ptr<log::Consumer> consumer_;
+  std::optional<internal::ReceiverNote> note_;
+  bool has_delivered_ = false;
+  MonotonicTime next_note_{};
   std::atomic<bool> is_stopping_{false};
   std::atomic<bool> wants_commit_{false};
   std::thread thread_;

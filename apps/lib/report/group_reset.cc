@@ -2,6 +2,7 @@
 
 #include <weir/operators/application_state.h>
 #include <weir/operators/internal/session_offsets.h>
+#include <weir/runtime/commit_metadata.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -17,13 +18,18 @@ std::string has_members(std::size_t count, const std::string& group) {
   return fmt::format("group {} has {} member{}", group, count, count == 1 ? "" : "s");
 }
 
-Status check_application(const LogAccess& log, const std::string& group) {
-  const ApplicationFolder folder{log.state_directory, group};
+Result<ApplicationPlan> plan_of_group(const LogAccess& log, const ApplicationFolder& folder) {
   Result<ApplicationPlan> plan = read_application_plan(*log.backend, posix_file_system(), folder);
   if (!plan.ok() && plan.error().code() == Errc::kUnauthorized) {
     // An ordinary consumer has no permission for the plan topic, which may not even exist.
     plan = read_application_plan(posix_file_system(), folder);
   }
+  return plan;
+}
+
+Status check_application(const LogAccess& log, const std::string& group) {
+  const ApplicationFolder folder{log.state_directory, group};
+  const Result<ApplicationPlan> plan = plan_of_group(log, folder);
   if (!plan.ok()) {
     return plan.error().code() == Errc::kNotFound ? Status() : plan.status();
   }
@@ -82,6 +88,17 @@ Status respect_sessions(Backend& log, const std::string& group, std::vector<Offs
     WEIR_TRY_ASSIGN(move.metadata, internal::session_metadata_at(log, group, *current, move.next));
   }
   return {};
+}
+
+// An application with stores refuses offsets without metadata, as Kafka's tools set them.
+void mark_as_chosen(const LogAccess& log, const std::string& group,
+                    std::vector<OffsetMove>& moves) {
+  const Result<ApplicationPlan> plan = plan_of_group(log, {log.state_directory, group});
+  if (plan.ok() && !plan->stores.empty()) {
+    for (OffsetMove& move : moves) {
+      move.metadata = encode_commit_metadata({});
+    }
+  }
 }
 
 }  // namespace
@@ -149,6 +166,7 @@ Result<std::vector<OffsetMove>> reset_group(const LogAccess& log, GroupLookup& g
                   plan_offset_moves(log.admin(), group, reset.partitions, reset.target));
   WEIR_TRY(respect_sessions(*log.backend, group, moves));
   if (reset.execute) {
+    mark_as_chosen(log, group, moves);
     WEIR_TRY(commit_offset_moves(*log.backend, group, moves));
   }
   return moves;

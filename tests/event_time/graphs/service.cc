@@ -323,7 +323,7 @@ Status Service::change_program() {
   if (choice == 1 && !has_lanes && !(run_.splits && graph_.has(Op::kMerge))) {
     note("add a store");
     style_.has_extra_store = true;
-    return redeploy({});
+    return redeploy({fmt::format("loss:{}", kExtraStore)});
   }
   note("change filters");
   style_.has_filters = !style_.has_filters;

@@ -210,7 +210,7 @@ TEST(ColumnUpgrades, KeepTheStateOfEachMemberThroughRandomChanges) {
       reference.change_to(letters);
       reference.add(calls);
       send(world, calls);
-      ASSERT_EQ(row_after(world, program(letters, shape)), reference.row())
+      ASSERT_EQ(row_after(world, program(letters, shape), "loss:stats"), reference.row())
           << "seed " << seed << ", columns " << letters;
       letters = changed(letters, rng);
     }
@@ -235,10 +235,11 @@ void expect_resumable(const Text& first, const Text& second, Shape shape) {
     test::DyingBackend dying(world.memory);
     dying.die_at(call);
     world.backend = &dying;
-    has_started = world.create(program(second, shape))->start().ok();
+    has_started = world.create(program(second, shape), "loss:stats")->start().ok();
     world.backend = &world.memory;
     send(world, later);
-    ASSERT_EQ(row_after(world, program(second, shape)), reference.row()) << "call " << call;
+    ASSERT_EQ(row_after(world, program(second, shape), "loss:stats"), reference.row())
+        << "call " << call;
   }
 }
 
@@ -318,13 +319,28 @@ TEST(ColumnUpgrades, FollowARenamedMemberOnlyWithAnUpgradeAndConsent) {
   EXPECT_EQ(row_after(world, renamed, "keep:stats"), R"({"average":20.0,"highest":30})");
 }
 
-TEST(ColumnUpgrades, WarnOfColumnsThatStartEmptyOrAreDeleted) {
+TEST(ColumnUpgrades, RefuseANewColumnUntilItsGapIsAccepted) {
+  UpgradeWorld world;
+  send(world, {{1, 0}, {2, 0}});
+  row_after(world, program("c"));
+  send(world, {{4, 0}});
+  for (const char* const letters : {"cp", "cm", "cd"}) {
+    EXPECT_THAT(world.refusal(program(letters)),
+                HasSubstr("of store stats would omit the records of in-0 before offset 2"));
+    EXPECT_EQ(world.remedy(program(letters)), "loss:stats");
+  }
+  EXPECT_THAT(row_after(world, program("cm"), "loss:stats"), HasSubstr(R"("ms":4.0)"));
+  send(world, {{8, 0}});
+  EXPECT_THAT(row_after(world, program("cm")), HasSubstr(R"("ms":6.0)"));
+}
+
+TEST(ColumnUpgrades, WarnOfColumnsThatAreDeleted) {
   UpgradeWorld world;
   send(world, {{10, 1000}});
   row_after(world, program("cm"));
   const testing::CapturedLog log;
-  row_after(world, program("cp"));
-  EXPECT_THAT(log.text(), HasSubstr(R"x(store=stats new="max(peak)" removed="mean(ms)")x"));
+  row_after(world, program("cp"), "loss:stats");
+  EXPECT_THAT(log.text(), HasSubstr(R"x(store=stats removed="mean(ms)")x"));
   EXPECT_FALSE(world.memory.admin().describe_topic("wc-stats-columns-changelog").ok());
 }
 
@@ -363,7 +379,7 @@ TEST(ColumnUpgrades, ContinueTheStoresOfVersion05) {
     reference.change_to(letters);
     reference.add({{++ms, 7}});
     send(world, {{ms, 7}});
-    EXPECT_EQ(row_after(world, program(letters)), reference.row());
+    EXPECT_EQ(row_after(world, program(letters), "loss:stats"), reference.row());
     forget_members(world);
   }
   EXPECT_THAT(world.refusal(program("ptmc")),

@@ -65,8 +65,9 @@ struct AppOptions {
   std::int64_t task_timeout_ms = 300'000;
   /// `repartition.purge.interval.ms`: how often processed repartition records are deleted.
   std::int64_t repartition_purge_interval_ms = 30'000;
-  /// `auto.offset.reset`: where to start without a valid offset: `earliest`, `latest` or `none`.
-  std::string auto_offset_reset = "earliest";
+  /// `auto.offset.reset`: where to start without a valid offset: `earliest`, `latest` or `none`. If
+  /// it is empty, a first start reads from the earliest offset, and missing input is an error.
+  std::string auto_offset_reset = {};
   /// `deserialization.exception.handler`: `fail` or `continue`; see `ErrorPolicies`.
   std::string deserialization_exception_handler = "fail";
   /// `processing.exception.handler`: `fail` or `continue`; see `ErrorPolicies`.

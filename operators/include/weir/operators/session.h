@@ -247,8 +247,9 @@ struct SessionProcessorOptions {
   SessionOptions lanes;  ///< The settings whose names start with `session`.
   /// Determines the session of each record. By default, the key is the session.
   SessionEngine::Extractor extractor = {};
-  /// `auto.offset.reset`: where to start in a partition that has no committed offset.
-  std::string auto_offset_reset = "earliest";
+  /// `auto.offset.reset`: where to start without a valid offset: `earliest`, `latest` or `none`. If
+  /// it is empty, a first start reads from the earliest offset, and missing input is an error.
+  std::string auto_offset_reset = {};
 
   /// Whether sessions have state. Each partition then has a store with the changelog
   /// `<group>-<topic>-session-changelog`.
@@ -307,6 +308,7 @@ struct SessionProcessorOptions {
   /// How to handle a session whose state is in a different partition of TOPIC than its record.
   /// "keep:TOPIC" gives it separate state there, and "discard:TOPIC" dead-letters the record. See
   /// `docs/tasks/change.md`. "keep:NAME" reads the value NAME although its type changed.
+  /// "loss:TOPIC" continues after records of TOPIC that were deleted before they were read.
   std::string accepted_changes = {};
 
   /// The time after which a partition's state is checkpointed.
