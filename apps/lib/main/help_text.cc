@@ -35,7 +35,8 @@ constexpr std::array<HelpGroup, 9> kHelpGroups{{
      "date-format time-zone repeated-hour time-unit row-time comment totals-row round "
      "decompression-mib empty-topic as-written speed"},
     {"Results of --read and --replay",
-     "output-format readable csv-text from-time to-time why print-store compare run-lanes"},
+     "output-format readable csv-text from-time to-time why print-store compare accept-loss "
+     "run-lanes"},
     {"The log", "data bootstrap-server command-config from-dir topic partitions resync"},
     {"The application", "application-id threads config state-dir"},
     {"Monitoring", "http console"},
