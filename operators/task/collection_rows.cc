@@ -1,3 +1,5 @@
+#include "operators/task/deleted_ranges.h"
+
 #include <weir/operators/internal/collection_rows.h>
 #include <weir/runtime/endian.h>
 
@@ -188,7 +190,12 @@ void MapRows::clear(ByteView key) {
 OrderedRows::OrderedRows(ProcessorCore& core, std::string_view name, TypeInfo entries, TypeInfo key)
     : rows_(core, name, {type_info<Bytes>(), entries}, state::StoreKind::kKeyValue),
       index_(core, list_index_name(name), {key, type_info<ExtentRow>()},
-             state::StoreKind::kKeyValue) {}
+             state::StoreKind::kKeyValue),
+      deleted_(std::make_unique<DeletedRanges>()) {
+  core.watch_undo(rows_.store(), [this](ByteView row) { deleted_->note_insert(row); });
+}
+
+OrderedRows::~OrderedRows() = default;
 
 bool OrderedRows::load_extent(ByteView key) {
   extent_.size = 0;
@@ -251,6 +258,7 @@ bool OrderedRows::put(ByteView key, ByteView place, ByteView entry) {
   write_row(rows_, row_key_, entry);
   ++changes_;
   if (is_new) {
+    deleted_->note_insert(row_key_);
     const bool has_others = load_extent(key);
     if (!has_others || place < extent_.first) {
       extent_.first = place;
@@ -269,21 +277,38 @@ bool OrderedRows::erase(ByteView key, ByteView place) {
     return false;
   }
   write_row(rows_, row_key_, {});
+  deleted_->note_delete(row_key_);
   if (!load_extent(key)) {
     fail_as_damaged(index_);
     return true;
   }
+  find_deleted_around(key, place);
   const bool is_first = place == extent_.first;
   if (--extent_.size > 0 && (is_first || place == extent_.last)) {
-    const auto rest = open(range_of(key, is_first ? Direction::kForward : Direction::kBackward));
-    if (rest != nullptr && rest->valid()) {
-      (is_first ? extent_.first : extent_.last) = rest->key().substr(row_key(key, {}).size());
-    } else if (rest != nullptr) {
+    const auto end = first_in(range_of(key, is_first ? Direction::kForward : Direction::kBackward));
+    if (end.has_value()) {
+      (is_first ? extent_.first : extent_.last) = ByteView(*end).substr(row_key(key, {}).size());
+    } else if (!rows_.core().site().task.failed()) {
       fail_as_damaged(rows_);
     }
   }
   store_extent(key);
   return true;
+}
+
+// Only for a sample of the erasures, which follows no period of the input. Requires: load_extent().
+void OrderedRows::find_deleted_around(ByteView key, ByteView place) {
+  constexpr std::uint64_t kInterval = 16;
+  constexpr std::uint64_t kGoldenRatio = 0x9e37'79b9'7f4a'7c15;
+  if (++erasures_ * kGoldenRatio > UINT64_MAX / kInterval) {
+    return;
+  }
+  const state::KeyRange all = range_of(key, Direction::kForward);
+  const std::string erased(row_key(key, place));
+  const auto before = first_in({.from = all.from, .to = erased, .reverse = true});
+  const auto after = first_in({.from = state::KeyRange::after(erased), .to = all.to});
+  deleted_->add(before.has_value() ? state::KeyRange::after(*before) : all.from,
+                after.value_or(all.to.value_or("")), kInterval);
 }
 
 // Requires: load_extent(). Deleted rows stay in the store for a while, so a scan must not begin or
@@ -295,12 +320,36 @@ state::KeyRange OrderedRows::range_of(ByteView key, Direction direction) {
   return range;
 }
 
-std::unique_ptr<state::StoreIterator> OrderedRows::open(state::KeyRange range) {
-  if (!rows_.usable() || range.empty()) {
-    return nullptr;
+void OrderedRows::visit_rows(state::KeyRange range,
+                             const std::function<bool(ByteView row_key, ByteView entry)>& visit) {
+  while (rows_.usable()) {
+    state::KeyRange part = deleted_->take_part(range);
+    if (part.empty()) {
+      return;
+    }
+    const auto opened = rows_.store()->scan_range(std::move(part));
+    if (!rows_.check(opened.status())) {
+      return;
+    }
+    state::StoreIterator& rows = **opened;
+    for (; rows.valid(); rows.next()) {
+      if (!visit(rows.key(), rows.value()) || rows_.core().site().task.failed()) {
+        return;
+      }
+    }
+    if (!rows_.check(rows.status())) {
+      return;
+    }
   }
-  auto opened = rows_.store()->scan_range(std::move(range));
-  return rows_.check(opened.status()) ? *std::move(opened) : nullptr;
+}
+
+std::optional<std::string> OrderedRows::first_in(state::KeyRange range) {
+  std::optional<std::string> first;
+  visit_rows(std::move(range), [&first](ByteView row, ByteView /*entry*/) {
+    first = row;
+    return false;
+  });
+  return first;
 }
 
 // Whether an open scan sees a new row depends on the memory of the store, so a change ends it.
@@ -316,21 +365,18 @@ void OrderedRows::scan(ByteView key, Direction direction, NullableBytes start,
     state::KeyRange range = range_of(key, direction);
     range.from = std::max(range.from, rest.from);
     range.to = rest.to.has_value() ? std::min(range.to, rest.to) : range.to;
-    const std::unique_ptr<state::StoreIterator> rows = open(std::move(range));
     const std::uint64_t changes = changes_;
-    if (rows == nullptr) {
-      return;
-    }
-    for (; rows->valid(); rows->next()) {
-      if (!visit(rows->value()) || rows_.core().site().task.failed()) {
-        return;
+    has_changed = false;
+    visit_rows(std::move(range), [&](ByteView row, ByteView entry) {
+      if (!visit(entry)) {
+        return false;
       }
-      if (changes_ != changes) {
-        rest.resume_after(rows->key());
-        break;
+      has_changed = changes_ != changes;
+      if (has_changed) {
+        rest.resume_after(row);
       }
-    }
-    has_changed = rows_.check(rows->status()) && changes_ != changes;
+      return !has_changed;
+    });
   }
 }
 
@@ -338,11 +384,12 @@ void OrderedRows::clear(ByteView key) {
   if (!load_extent(key)) {
     return;
   }
-  const std::unique_ptr<state::StoreIterator> rows = open(range_of(key, Direction::kForward));
-  for (; rows != nullptr && rows->valid() && !rows_.core().site().task.failed(); rows->next()) {
-    write_row(rows_, rows->key(), {});
-  }
-  if (rows != nullptr && rows_.check(rows->status())) {
+  visit_rows(range_of(key, Direction::kForward), [this](ByteView row, ByteView /*entry*/) {
+    write_row(rows_, row, {});
+    deleted_->note_delete(row);
+    return true;
+  });
+  if (!rows_.core().site().task.failed()) {
     extent_.size = 0;
     store_extent(key);
   }

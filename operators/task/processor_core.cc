@@ -23,6 +23,7 @@ class UndoLog {
     Timestamp timestamp = kNoTimestamp;
   };
   std::vector<Row> rows;
+  std::vector<std::pair<const state::KeyValueStore*, std::function<void(ByteView)>>> watchers;
 };
 
 ProcessorCore::ProcessorCore(const NodeSlot& slot, Wiring& wiring)
@@ -67,6 +68,13 @@ void ProcessorCore::prepare_undo() {
   }
 }
 
+void ProcessorCore::watch_undo(const state::KeyValueStore* store,
+                               std::function<void(ByteView)> restored) {
+  if (undo_ != nullptr) {
+    undo_->watchers.emplace_back(store, std::move(restored));
+  }
+}
+
 void ProcessorCore::forget_writes() {
   undo_->rows.clear();
 }
@@ -74,6 +82,11 @@ void ProcessorCore::forget_writes() {
 void ProcessorCore::undo_writes() {
   for (; undo_ != nullptr && !undo_->rows.empty() && !site_.task.failed(); undo_->rows.pop_back()) {
     const UndoLog::Row& row = undo_->rows.back();
+    for (const auto& [store, restored] : undo_->watchers) {
+      if (store == row.store && row.value.has_value()) {
+        restored(row.key);
+      }
+    }
     Status done = row.value.has_value()
                       ? row.store->put(row.key, ByteView(*row.value), row.timestamp)
                       : row.store->put(row.key, {}, stored_time());

@@ -1,3 +1,4 @@
+#include "operators/task/deleted_ranges.h"
 #include "tests/operators/keyed/pipeline_world.h"
 #include "tests/support/size_of_run.h"
 #include "tests/support/succeeds.h"
@@ -9,8 +10,10 @@
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
+#include <array>
 #include <deque>
 #include <map>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -166,6 +169,83 @@ TEST_P(KeyedParts, CollectionsEqualStandardContainersAndForgetFailedCalls) {
       .to(kTextOutput);
   ASSERT_TRUE(succeeds(world.run(std::move(builder).build(), inputs)));
   EXPECT_EQ(world.output(), expected);
+}
+
+// The ids come and go beside an old one, in ascending, descending and random order. Some calls fail.
+TEST(MapState, FindsItsEntriesAmongManyDeletedOnes) {
+  constexpr MapState<Number, Number> kOrders{"orders"};
+  StreamBuilder builder;
+  builder.from(kNumbers)
+      .group_by_key()
+      .process<void, Text>(
+          "open",
+          [kOrders](const Record<Text, Number>& record, auto& key) {
+            const auto orders = key.store(kOrders);
+            if (!orders.erase(record.value)) {
+              orders.put(record.value, 0);
+            }
+            if (record.timestamp == 2) {
+              throw std::runtime_error("refused");
+            }
+            std::vector<Number> ids;
+            orders.for_each([&](Number id, Number /*value*/) { ids.push_back(id); });
+            orders.for_each_reverse([&](Number id, Number /*value*/) { ids.push_back(id); });
+            key.forward(fmt::format("{}", ids));
+          },
+          kOrders)
+      .to(kTextOutput);
+  Driver::Options options;
+  options.errors.processing = ErrorResponse::kContinue;
+  const testing::CapturedLog log;
+  Driver driver(std::move(builder).build(), options);
+  Rng rng(testing::seed_of_run());
+  std::set<Number> open;
+  std::deque<Number> recent;
+  const auto toggle = [&](Number id) {
+    if (rng.chance(1, 4)) {
+      ASSERT_TRUE(succeeds(driver.pipe(kNumbers, "k", id, 2)));
+    }
+    ASSERT_TRUE(succeeds(driver.pipe(kNumbers, "k", id, 1)));
+    if (open.erase(id) == 0) {
+      open.insert(id);
+    }
+    std::vector<Number> ids(open.begin(), open.end());
+    ids.insert(ids.end(), open.rbegin(), open.rend());
+    ASSERT_THAT(lines(driver), ElementsAre(fmt::format("k={}", ids)));
+  };
+  toggle(0);
+  for (Number i = 1; i < 1200 && !HasFailure(); ++i) {
+    const std::array ids{i, -i, rng.between(-1000, 1000)};
+    toggle(recent.emplace_back(ids.at(static_cast<std::size_t>(i / 400))));
+    for (; std::ssize(recent) > i / 100 % 4; recent.pop_front()) {
+      toggle(recent.front());
+    }
+  }
+}
+
+// One old entry, and others that are added and deleted. Every 16th deletion finds its neighbors.
+TEST(DeletedRanges, LetAScanPassFewDeletedRows) {
+  internal::DeletedRanges ranges;
+  const auto key_of = [](int id) { return fmt::format("{:05}", id); };
+  for (int id = 1; id < 30'000; ++id) {
+    ranges.note_insert(key_of(id));
+    ranges.note_delete(key_of(id));
+    if (id % 16 == 0) {
+      ranges.add(state::KeyRange::after(key_of(0)), state::KeyRange::after(key_of(id)), 16);
+    }
+  }
+  ranges.note_insert(key_of(500));
+  for (const bool reverse : {false, true}) {
+    std::set<Text> passed;
+    state::KeyRange rest{key_of(0), key_of(30'000), reverse};
+    for (auto part = ranges.take_part(rest); !part.empty(); part = ranges.take_part(rest)) {
+      for (int id = std::stoi(part.from); key_of(id) < part.to; ++id) {
+        passed.insert(std::max(key_of(id), part.from));
+      }
+    }
+    EXPECT_THAT(passed, ::testing::IsSupersetOf({key_of(0), key_of(500)}));
+    EXPECT_LT(passed.size(), 20U);
+  }
 }
 
 // The state grows, is only read for a while, and is deleted.

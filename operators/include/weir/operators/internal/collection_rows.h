@@ -82,6 +82,8 @@ class MapRows {
   std::string row_key_;
 };
 
+class DeletedRanges;
+
 // Each entry is a row under its map's key and its place, whose bytes sort as its field does.
 class OrderedRows {
  public:
@@ -90,6 +92,7 @@ class OrderedRows {
   using ExtentRow = std::tuple<std::int64_t, Bytes, Bytes>;
 
   OrderedRows(ProcessorCore& core, std::string_view name, TypeInfo entries, TypeInfo key);
+  ~OrderedRows();
 
   StoreBinding& binding() { return rows_; }
   // For the caller's place. This class does not change it.
@@ -120,8 +123,12 @@ class OrderedRows {
   void store_extent(ByteView key);
   ByteView row_key(ByteView key, ByteView place);
   state::KeyRange range_of(ByteView key, Direction direction);
-  // Null if the range is empty or the task has failed.
-  std::unique_ptr<state::StoreIterator> open(state::KeyRange range);
+  // Visits the rows of `range` until `visit` returns false, or the task fails.
+  void visit_rows(state::KeyRange range,
+                  const std::function<bool(ByteView row_key, ByteView entry)>& visit);
+  // The key of its first row.
+  std::optional<std::string> first_in(state::KeyRange range);
+  void find_deleted_around(ByteView key, ByteView place);
 
   StoreBinding rows_;
   StoreBinding index_;
@@ -129,6 +136,8 @@ class OrderedRows {
   std::string row_key_;
   std::string scratch_;
   std::uint64_t changes_ = 0;
+  std::uint64_t erasures_ = 0;
+  std::unique_ptr<DeletedRanges> deleted_;
 };
 
 }  // namespace weir::internal

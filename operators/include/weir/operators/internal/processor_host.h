@@ -113,6 +113,8 @@ class ProcessorCore {
   }
   // Call once before atomically().
   void prepare_undo();
+  // `restored` gets the key of each row of `store` to which that gives back a value.
+  void watch_undo(const state::KeyValueStore* store, std::function<void(ByteView)> restored);
 
   // Returns the index of a TimerStore; nullopt if the task has failed.
   std::optional<std::size_t> open_timers(std::string_view name, TimerClock clock,
