@@ -43,6 +43,12 @@ inline Flow result_flow(const Flow& cause, const JoinKey& key, Timestamp timesta
   return flow;
 }
 
+inline Flow result_flow(const Flow& cause, const JoinKey& key, ExactTime time) {
+  Flow flow = result_flow(cause, key, time.timestamp);
+  flow.record.exact = time.nanos > 0 ? time : ExactTime();
+  return flow;
+}
+
 // Base of the join operators. A join has several nodes in the plan, as in Kafka Streams; the last
 // of them creates the one object that does the work.
 //

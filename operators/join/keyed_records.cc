@@ -41,13 +41,25 @@ Result<KeyedRecords::Row> KeyedRecords::get(JoinSide side, std::uint32_t positio
                              "stores of a join together",
                              rows_.options().name, keys_.options().name));
   }
-  return Row{found->timestamp, load_be<Timestamp>(found->value.data()),
-             found->value.substr(sizeof(Timestamp))};
+  ByteFieldReader fields(found->value);
+  Row row{found->timestamp, fields.number<Timestamp>(), {}};
+  if (row.end == kHasFractions) {
+    row.nanos = fields.number<std::int32_t>();
+    row.end_nanos = fields.number<std::int32_t>();
+    row.end = fields.number<Timestamp>();
+  }
+  row.value = fields.all_but(0);
+  return row;
 }
 
 Status KeyedRecords::write(JoinSide side, std::uint32_t position, const Row& row) {
   WEIR_ASSERT(position <= size(side));
   value_.clear();
+  if (row.nanos != 0 || row.end_nanos != ExactTime::kNanosMax) {
+    append_number(kHasFractions, value_);
+    append_number(row.nanos, value_);
+    append_number(row.end_nanos, value_);
+  }
   append_number(row.end, value_);
   value_.append(row.value);
   return rows_.put(row_key(side, position), ByteView(value_), row.timestamp);

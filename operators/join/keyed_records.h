@@ -2,6 +2,7 @@
 
 #include "operators/join/unmatched_records.h"
 
+#include <weir/operators/internal/exact_time.h>
 #include <weir/state/key_value_store.h>
 
 #include <array>
@@ -22,6 +23,9 @@ class KeyedRecords {
     Timestamp timestamp = 0;
     Timestamp end = 0;  // the last time at which it is valid
     ByteView value;     // valid until the next write
+    // The fractions of both times.
+    std::int32_t nanos = 0;
+    std::int32_t end_nanos = ExactTime::kNanosMax;
   };
 
   KeyedRecords(state::KeyValueStore& keys, state::KeyValueStore& rows) : keys_(keys), rows_(rows) {}
@@ -39,6 +43,7 @@ class KeyedRecords {
 
  private:
   static constexpr std::uint32_t kEraseBatch = 16;
+  static constexpr Timestamp kHasFractions = INT64_MIN;  // in the place of the end
 
   struct Queue {
     std::uint32_t first = 0;  // wraps around

@@ -4,6 +4,7 @@
 #include "operators/join/unmatched_records.h"
 #include "operators/task/release_pauses.h"
 #include "operators/task/store_lateness.h"
+#include "operators/task/stored_fractions.h"
 #include "operators/task/task_trace.h"
 
 #include <weir/operators/internal/processor_host.h>
@@ -12,6 +13,7 @@
 #include <weir/state/timed_store.h>
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 
 namespace weir::internal {
@@ -33,6 +35,11 @@ class WindowedJoin : public JoinOperator {
                        is_self_join ? std::string_view() : spec_.window_stores[1]}};
   }
 
+  bool init() override {
+    stored_times_.init(time_);
+    return false;
+  }
+
  protected:
   struct Arrival {
     JoinSide side = kLeftSide;
@@ -44,6 +51,7 @@ class WindowedJoin : public JoinOperator {
       : JoinOperator(slot, wiring),
         spec_(spec),
         time_(wiring.operator_time(spec.window_stores[kLeftSide])),
+        stored_times_(wiring.operator_time(spec.window_stores[kLeftSide] + "#")),
         key_(spec.left.key()),
         values_{spec.right.value(), spec.left.value()},
         encoders_{RowEncoder(*values_[0], wiring.task()), RowEncoder(*values_[1], wiring.task())},
@@ -62,15 +70,20 @@ class WindowedJoin : public JoinOperator {
 
   virtual Status join(const Arrival& record, const Flow& flow) = 0;
 
-  // Emits a result per partner, oldest first. `on_partner` is called with its timestamp before.
+  // Emits a result per partner, oldest first. `on_partner` is called with its time before.
   template <class OnPartner>
   Status join_partners(const Arrival& record, const Flow& flow, OnPartner on_partner) {
     const JoinSide other = other_side(record.side);
     const Timestamp timestamp = flow.record.timestamp;
     const auto join_row = [&](const state::TimedRow& row) -> Status {
-      WEIR_TRY(on_partner(row.time));
-      WEIR_TRY_ASSIGN(const void* partner, values_[other]->read(row.value));
-      emit(record, partner, std::max(timestamp, row.time), flow);
+      const FractionalValue stored = FractionalValue::parse(row.value);
+      const ExactTime time = stored_times_.of(row.time, stored.nanos);
+      if (!is_in_window(record.side, flow.exact_time(), time)) {
+        return {};
+      }
+      WEIR_TRY(on_partner(time));
+      WEIR_TRY_ASSIGN(const void* partner, values_[other]->read(stored.value));
+      emit(record, partner, std::max(flow.exact_time(), time), flow);
       site_.task.timer().step();  // so that a slow fan-out ends the run after this record
       return {};
     };
@@ -87,8 +100,22 @@ class WindowedJoin : public JoinOperator {
     return joined;
   }
 
-  void emit(const Arrival& record, const void* partner, Timestamp timestamp, const Flow& cause) {
-    Flow flow = result_flow(cause, record.key, timestamp);
+  // Decides within the first and the last millisecond of the window of a record on `side`.
+  bool is_in_window(JoinSide side, ExactTime time, ExactTime partner) const {
+    const Timestamp first = shift_time(time.timestamp, -spec_.reach_ms[other_side(side)]);
+    const Timestamp last = shift_time(time.timestamp, spec_.reach_ms[side]);
+    return (partner.timestamp != first || is_not_after({first, time.nanos}, partner)) &&
+           (partner.timestamp != last || is_not_after(partner, {last, time.nanos}));
+  }
+
+  // Valid until the next call.
+  ByteView stored_value(const Arrival& record, const Flow& flow) {
+    return FractionalValue{flow.exact_time().nanos, encoders_[record.side].encode(record.value)}
+        .stored(scratch_);
+  }
+
+  void emit(const Arrival& record, const void* partner, ExactTime time, const Flow& cause) {
+    Flow flow = result_flow(cause, record.key, time);
     const bool is_left = record.side == kLeftSide;
     results_.emit(record.key.object, is_left ? record.value : partner,
                   is_left ? partner : record.value, flow);
@@ -106,6 +133,7 @@ class WindowedJoin : public JoinOperator {
 
   const StreamJoinSpec& spec_;
   Timestamp& time_;
+  StoredTimes stored_times_;
   std::unique_ptr<ErasedSerde> key_;
   std::array<std::unique_ptr<ErasedSerde>, 2> values_;
   std::array<RowEncoder, 2> encoders_;
@@ -130,7 +158,7 @@ class WindowedJoin : public JoinOperator {
     }
     NullableBytes value;
     if (record.value != nullptr) {
-      value = encoders_[record.side].encode(record.value);
+      value = stored_value(record, flow);
     }
     const Timestamp timestamp = flow.record.timestamp;
     WEIR_TRY_ASSIGN(const bool is_stored,
@@ -151,6 +179,7 @@ class WindowedJoin : public JoinOperator {
 
   JoinResults results_;
   std::array<state::WindowByteStore, 2> windows_;
+  std::string scratch_;
 };
 
 class TwoStreamJoin final : public WindowedJoin {
@@ -176,7 +205,7 @@ class TwoStreamJoin final : public WindowedJoin {
     if (unmatched_.has_value()) {
       check(unmatched_->load(*committed_trigger_));
     }
-    return false;
+    return WindowedJoin::init();
   }
 
   // The trigger may decrease, which is safe because a change is committed with all inputs.
@@ -232,17 +261,28 @@ class TwoStreamJoin final : public WindowedJoin {
       unmatched_->begin_release(time_);
       WEIR_TRY(release_unmatched(kByRecord, flow));
     }
-    bool is_matched = false;
-    WEIR_TRY(join_partners(record, flow, [&](Timestamp partner) {
+    std::optional<Timestamp> matched;  // the timestamp of the latest partner
+    WEIR_TRY(join_partners(record, flow, [&](ExactTime partner) {
       finish_release();
-      is_matched = true;
-      const UnmatchedKey key{partner, other_side(record.side), record.key.bytes};
-      return unmatched_.has_value() ? unmatched_->remove(key, timestamp) : Status();
+      const bool is_first = std::exchange(matched, partner.timestamp) != partner.timestamp;
+      return is_first && unmatched_.has_value() ? remove_matched(record, partner.timestamp, flow)
+                                                : Status();
     }));
+    const bool is_matched = matched.has_value();
     if (awaits_match_) [[unlikely]] {
       awaits_match_ = !is_matched && !warn_of_misses(record.side, timestamp);
     }
     return is_outer && !is_matched ? keep_or_emit(record, flow) : Status();
+  }
+
+  // The record's partners of this timestamp no longer wait. Requires: unmatched_.
+  Status remove_matched(const Arrival& record, Timestamp partners, const Flow& flow) {
+    const auto is_partner = [&](ByteView stored) {
+      return is_in_window(record.side, flow.exact_time(),
+                          stored_times_.of(partners, FractionalValue::parse(stored).nanos));
+    };
+    return unmatched_->remove({partners, other_side(record.side), record.key.bytes},
+                              flow.record.timestamp, std::cref(is_partner));
   }
 
   // Counts a record without a partner, and returns whether it has warned.
@@ -267,10 +307,10 @@ class TwoStreamJoin final : public WindowedJoin {
     if (unmatched_.has_value() && record.key.object != nullptr &&
         shift_time(window_end(record.side, timestamp), spec_.arrival_grace_ms) >= time_) {
       return unmatched_->add({timestamp, record.side, record.key.bytes},
-                             encoders_[record.side].encode(record.value));
+                             stored_value(record, flow));
     }
     finish_release();
-    emit(record, nullptr, timestamp, flow);
+    emit(record, nullptr, flow.exact_time(), flow);
     return {};
   }
 
@@ -293,7 +333,8 @@ class TwoStreamJoin final : public WindowedJoin {
     return unmatched_->release(
         time_, cursor == kByRecord ? std::optional(cause.record.timestamp) : std::nullopt,
         [&] { return release_->should_pause() && release_->pause(cause, cursor); },
-        [&](const UnmatchedKey& row, ByteView bytes) -> Status {
+        [&](const UnmatchedKey& row, ByteView stored) -> Status {
+          const auto [nanos, bytes] = FractionalValue::parse(stored);
           bounds_.make_room();
           release_->begin_row(row.key, row.side);
           WEIR_TRY_ASSIGN(const void* key, key_->read(row.key));
@@ -303,7 +344,7 @@ class TwoStreamJoin final : public WindowedJoin {
           Flow flow = cause;
           flow.source = &source;
           const CauseScope closed(site_.task, TraceCause::Kind::kWindow, time_);
-          emit({row.side, {key, row.key}, value}, nullptr, row.timestamp, flow);
+          emit({row.side, {key, row.key}, value}, nullptr, {row.timestamp, nanos}, flow);
           return {};
         });
   }
@@ -332,15 +373,15 @@ class SelfJoin final : public WindowedJoin {
     }
     const Timestamp timestamp = flow.record.timestamp;
     time_ = std::max(time_, clock_.admit(timestamp));
-    WEIR_TRY(join_partners(record, flow, [](Timestamp /*partner*/) { return Status(); }));
+    WEIR_TRY(join_partners(record, flow, [](ExactTime /*partner*/) { return Status(); }));
     bool joins_itself = timestamp > shift_time(time_, 1 - spec_.retention_ms());
     const auto join_itself = [&] {
       if (std::exchange(joins_itself, false)) {
-        emit(record, record.value, timestamp, flow);
+        emit(record, record.value, flow.exact_time(), flow);
       }
     };
-    WEIR_TRY(join_partners({kRightSide, record.key, record.value}, flow, [&](Timestamp partner) {
-      if (partner > timestamp) {
+    WEIR_TRY(join_partners({kRightSide, record.key, record.value}, flow, [&](ExactTime partner) {
+      if (partner.timestamp > timestamp) {
         join_itself();
       }
       return Status();

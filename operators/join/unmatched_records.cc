@@ -12,6 +12,37 @@ namespace {
 
 constexpr const char* kUnmatchedRow = "a row of the shared join store";
 constexpr char kListFormat = 1;
+constexpr char kPartsFormat = 2;
+constexpr std::size_t kListBytesMax = 8U << 10U;  // each record rewrites its row
+
+// The row of a list.
+struct UnmatchedHead {
+  std::uint32_t parts = 0;  // rows with earlier values, some of which may have been deleted
+  ByteView list;            // empty if all values are in those
+
+  static UnmatchedHead parse(ByteView row) {
+    constexpr std::size_t kPrefixBytes = 1 + sizeof(std::uint32_t);
+    return row.size() >= kPrefixBytes && row.front() == kPartsFormat
+               ? UnmatchedHead{load_be<std::uint32_t>(&row[1]), row.substr(kPrefixBytes)}
+               : UnmatchedHead{0, row};
+  }
+};
+
+void prepend_parts(std::uint32_t parts, std::string& list) {
+  if (parts > 0) {
+    std::string prefix(1, kPartsFormat);
+    append_number(parts, prefix);
+    list.insert(0, prefix);
+  }
+}
+
+std::string unmatched_part_key(const UnmatchedKey& key, std::uint32_t part) {
+  std::string bytes;
+  append_number(key.timestamp, bytes);
+  bytes.push_back(static_cast<char>(static_cast<char>(key.side) + kUnmatchedPartFlag));
+  append_number(part, bytes);
+  return bytes.append(key.key);
+}
 
 }  // namespace
 
@@ -25,8 +56,11 @@ std::string encode_unmatched_key(const UnmatchedKey& key) {
 
 Result<UnmatchedKey> parse_unmatched_key(ByteView bytes) {
   ByteFieldReader fields(bytes);
-  const UnmatchedKey key{fields.number<Timestamp>(),
-                         static_cast<JoinSide>(fields.number<std::uint8_t>()), fields.all_but(0)};
+  const auto timestamp = fields.number<Timestamp>();
+  const auto flags = fields.number<char>();
+  fields.bytes((flags & kUnmatchedPartFlag) != 0 ? sizeof(std::uint32_t) : 0);
+  const UnmatchedKey key{timestamp, static_cast<JoinSide>(flags & ~kUnmatchedPartFlag),
+                         fields.all_but(0)};
   fields.require(key.side == kLeftSide || key.side == kRightSide);
   WEIR_TRY(fields.status(kUnmatchedRow));
   return key;
@@ -44,9 +78,13 @@ void append_unmatched_value(JoinSide side, ByteView value, std::string& list) {
 }
 
 Result<std::vector<ByteView>> parse_unmatched_values(ByteView list) {
-  ByteFieldReader fields(list);
-  fields.require(fields.number<char>() == kListFormat);
+  const UnmatchedHead head = UnmatchedHead::parse(list);
   std::vector<ByteView> values;
+  if (head.parts > 0 && head.list.empty()) {
+    return values;
+  }
+  ByteFieldReader fields(head.list);
+  fields.require(fields.number<char>() == kListFormat);
   for (auto count = fields.number<std::int32_t>(); count > 0 && fields.is_valid(); --count) {
     const auto size = fields.number<std::uint32_t>();
     fields.bytes(1);
@@ -71,30 +109,66 @@ Status UnmatchedRecords::load(Timestamp trigger) {
 Status UnmatchedRecords::add(const UnmatchedKey& key, ByteView value) {
   const std::string row = encode_unmatched_key(key);
   WEIR_TRY_ASSIGN(auto* entry, store_.find_or_load(row, state::KeyValueStore::hash(row)));
-  list_ = state::KeyValueStore::value(*entry).view_or_empty();
+  auto [parts, list] = UnmatchedHead::parse(state::KeyValueStore::value(*entry).view_or_empty());
+  list_ = list;
+  if (!list_.empty() && list_.size() + value.size() > kListBytesMax) {
+    WEIR_TRY(store_.put(unmatched_part_key(key, parts++), ByteView(list_), key.timestamp));
+    WEIR_TRY_ASSIGN(entry, store_.find_or_load(row, state::KeyValueStore::hash(row)));
+    list_.clear();
+  }
   append_unmatched_value(key.side, value, list_);
+  prepend_parts(parts, list_);
   Counts& counts = counts_[key.side];
   ++counts.try_emplace(counts.end(), key.timestamp)->second;
   trigger_ = std::min(trigger_, key.timestamp);
   return store_.put(entry, ByteView(list_), key.timestamp);
 }
 
-Status UnmatchedRecords::remove(const UnmatchedKey& key, Timestamp now) {
-  const auto count = counts_[key.side].find(key.timestamp);
-  if (count == counts_[key.side].end()) {
+Status UnmatchedRecords::drop_selected(const UnmatchedKey& key, ByteView list,
+                                       const Selector& selects) {
+  WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(list));
+  list_.clear();
+  for (const ByteView value : values) {
+    if (!selects(value)) {
+      append_unmatched_value(key.side, value, list_);
+    } else if (--counts_[key.side][key.timestamp] == 0) {
+      counts_[key.side].erase(key.timestamp);
+    }
+  }
+  return {};
+}
+
+Status UnmatchedRecords::remove(const UnmatchedKey& key, Timestamp now, const Selector& selects) {
+  if (!counts_[key.side].contains(key.timestamp)) {
     return {};
   }
   const std::string row = encode_unmatched_key(key);
-  WEIR_TRY_ASSIGN(const state::NullableValue list, store_.peek(row));
-  if (!list.has_value()) {
+  WEIR_TRY_ASSIGN(const state::NullableValue found, store_.peek(row));
+  if (!found.has_value()) {
     return {};
   }
-  WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(list->value));
-  count->second -= values.size();
-  if (count->second == 0) {
-    counts_[key.side].erase(count);
+  const std::string head(found->value);
+  const auto replace = [&](ByteView row_key, std::size_t old_size) -> Status {
+    if (list_.empty()) {
+      return store_.put(row_key, {}, now);
+    }
+    return list_.size() == old_size ? Status()
+                                    : store_.put(row_key, ByteView(list_), key.timestamp);
+  };
+  const std::uint32_t parts = UnmatchedHead::parse(head).parts;
+  bool has_parts = false;
+  for (std::uint32_t part = 0; part < parts; ++part) {
+    const std::string part_key = unmatched_part_key(key, part);
+    WEIR_TRY_ASSIGN(const state::NullableValue list, store_.peek(part_key));
+    if (list.has_value()) {
+      WEIR_TRY(drop_selected(key, list->value, selects));
+      has_parts = has_parts || !list_.empty();
+      WEIR_TRY(replace(part_key, list->value.size()));
+    }
   }
-  return store_.put(row, {}, now);
+  WEIR_TRY(drop_selected(key, head, selects));
+  prepend_parts(has_parts ? parts : 0, list_);
+  return replace(row, head.size());
 }
 
 bool UnmatchedRecords::is_release_due(JoinSide side, Timestamp time) const {
@@ -161,15 +235,34 @@ Status UnmatchedRecords::release(Timestamp time, std::optional<Timestamp> now, c
         return {};
       }
       WEIR_TRY_ASSIGN(const UnmatchedKey key, parse_unmatched_key(rows->key()));
-      WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(rows->value()));
+      const std::string head(rows->value());
       WEIR_TRY(store_.put(rows->key(), {}, now.value_or(key.timestamp)));
-      for (const ByteView value : values) {
-        WEIR_TRY(visit(key, value));
-      }
+      WEIR_TRY(release_list(key, head, now.value_or(key.timestamp), visit));
     }
     WEIR_TRY(rows->status());
   }
   return {};
+}
+
+Status UnmatchedRecords::release_list(const UnmatchedKey& key, ByteView row, Timestamp now,
+                                      const Visitor& visit) {
+  const auto visit_all = [&](ByteView list) -> Status {
+    WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(list));
+    for (const ByteView value : values) {
+      WEIR_TRY(visit(key, value));
+    }
+    return {};
+  };
+  for (std::uint32_t part = 0; part < UnmatchedHead::parse(row).parts; ++part) {
+    const std::string part_key = unmatched_part_key(key, part);
+    WEIR_TRY_ASSIGN(const state::NullableValue found, store_.peek(part_key));
+    if (found.has_value()) {
+      const std::string list(found->value);
+      WEIR_TRY(store_.put(part_key, {}, now));
+      WEIR_TRY(visit_all(list));
+    }
+  }
+  return visit_all(row);
 }
 
 Timestamp UnmatchedRecords::next_release_time() const {

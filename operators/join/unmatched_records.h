@@ -27,6 +27,9 @@ inline Timestamp shift_time(Timestamp time, std::int64_t by_ms) {
                    : std::min(time, INT64_MAX - by_ms) + by_ms;
 }
 
+// Added to the side in the key of an earlier part of a long list.
+inline constexpr char kUnmatchedPartFlag = 2;
+
 struct UnmatchedKey {
   Timestamp timestamp = 0;
   JoinSide side = kLeftSide;
@@ -38,12 +41,14 @@ Result<UnmatchedKey> parse_unmatched_key(ByteView bytes);
 void append_unmatched_value(JoinSide side, ByteView value, std::string& list);
 Result<std::vector<ByteView>> parse_unmatched_values(ByteView list);
 
-// The records of a left or outer stream-stream join that wait for a partner.
+// The records of a left or outer stream-stream join that wait for a partner. Those of one
+// timestamp, side and key form a list. When that outgrows its row, the values move to a part of it.
 //
 // Bounds: those of the store, plus one counter in memory per side and timestamp in an open window.
 class UnmatchedRecords {
  public:
   using Visitor = std::function<Status(const UnmatchedKey& key, ByteView value)>;
+  using Selector = std::function<bool(ByteView value)>;
   using Pauses = std::function<bool()>;
 
   // `wait_ms`, by side: a record is released when the join's time exceeds its own by more.
@@ -55,8 +60,8 @@ class UnmatchedRecords {
   // Decides is_release_due(), and cannot be derived from the store; kNoTimestamp if there is none.
   Timestamp trigger() const { return trigger_ == INT64_MAX ? kNoTimestamp : trigger_; }
   Status add(const UnmatchedKey& key, ByteView value);
-  // Removes all records of this key. `now` is the timestamp of the tombstone.
-  Status remove(const UnmatchedKey& key, Timestamp now);
+  // Removes the selected records of this key. `now` is the timestamp of a tombstone.
+  Status remove(const UnmatchedKey& key, Timestamp now, const Selector& selects);
   // Whether a record that arrives on `side` triggers a release. As in Kafka Streams, this can be
   // false although some window has closed.
   bool is_release_due(JoinSide side, Timestamp time) const;
@@ -74,6 +79,9 @@ class UnmatchedRecords {
  private:
   using Counts = std::map<Timestamp, std::size_t>;
 
+  // Leaves the other values in list_, and counts the selected ones as removed.
+  Status drop_selected(const UnmatchedKey& key, ByteView list, const Selector& selects);
+  Status release_list(const UnmatchedKey& key, ByteView row, Timestamp now, const Visitor& visit);
   bool has_closed(JoinSide side, Timestamp time) const;
   Timestamp first(JoinSide side) const { return counts_[side].begin()->first; }
   void take_closed(Timestamp time);

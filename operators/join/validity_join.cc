@@ -3,6 +3,7 @@
 #include "operators/join/keyed_records.h"
 #include "operators/join/partner_values.h"
 #include "operators/task/release_pauses.h"
+#include "operators/task/stored_fractions.h"
 #include "operators/task/task_trace.h"
 #include "operators/task/timer_queue.h"
 
@@ -50,6 +51,7 @@ class ValidityJoin final : public JoinOperator {
     if (spec.is_bounded()) {
       until_ = spec.validity.until.create();
       time_ = &wiring.operator_time(store_name_);
+      stored_times_.emplace(wiring.operator_time(std::string(store_name_) + "#"));
       expiry_.emplace(wiring.store(slot.stores[kValidityExpiry]).store());
     }
     const std::vector<NodeId>& inputs = slot.plan->nodes[slot.id].join_inputs;
@@ -65,6 +67,9 @@ class ValidityJoin final : public JoinOperator {
   bool init() override {
     if (expiry_.has_value()) {
       check(expiry_->load());
+    }
+    if (stored_times_.has_value()) {
+      stored_times_->init(*time_);
     }
     return false;
   }
@@ -85,8 +90,13 @@ class ValidityJoin final : public JoinOperator {
   using Row = KeyedRecords::Row;
 
   Timestamp horizon() const { return time_ == nullptr ? 0 : *time_ - spec_.validity.grace_ms; }
-  bool covers(const Row& left, Timestamp right) const {
-    return !spec_.is_bounded() || (left.timestamp <= right && right <= left.end);
+  ExactTime time_of(const Row& stored) const {
+    return stored_times_.has_value() ? stored_times_->of(stored.timestamp, stored.nanos)
+                                     : ExactTime{stored.timestamp, stored.nanos};
+  }
+  static ExactTime end_of(const Row& left) { return {left.end, left.end_nanos}; }
+  bool covers(ExactTime start, const Row& left, ExactTime right) const {
+    return !spec_.is_bounded() || (is_not_after(start, right) && right <= end_of(left));
   }
 
   Status receive(JoinSide side, const ErasedRecord& record, const Flow& flow) {
@@ -107,28 +117,32 @@ class ValidityJoin final : public JoinOperator {
   }
 
   Status join_right(const JoinKey& key, const void* value, const Flow& flow) {
-    const Timestamp timestamp = flow.record.timestamp;
+    const ExactTime time = flow.exact_time();
     for (std::uint32_t i = 0; i < records_.size(kLeftSide); ++i) {
       bounds_.make_room();
       WEIR_TRY_ASSIGN(const Row left, records_.get(kLeftSide, i));
-      if (!covers(left, timestamp)) {
+      if (!covers(time_of(left), left, time)) {
         continue;
       }
       WEIR_TRY_ASSIGN(const void* partner, left_values_.read(key.bytes, left.value));
-      emit(key, partner, value, left.timestamp, flow);
+      emit(key, partner, value, time_of(left), flow);
       if (spec_.has_unique_left) {
         return {};
       }
     }
-    return keep(kRightSide, key, value, {timestamp, spec_.is_bounded() ? timestamp : INT64_MAX, {}},
-                flow);
+    const Timestamp end = spec_.is_bounded() ? time.timestamp : INT64_MAX;
+    return keep(kRightSide, key, value, {time.timestamp, end, {}, time.nanos}, flow);
   }
 
   Status join_left(const JoinKey& key, const void* value, const Flow& flow) {
-    Row left{flow.record.timestamp, INT64_MAX, {}};
+    const ExactTime time = flow.exact_time();
+    Row left{time.timestamp, INT64_MAX, {}, time.nanos};
     if (until_ != nullptr) {
-      left.end = *static_cast<const Timestamp*>(until_->invoke(key.object, value, nullptr, flow));
-      if (left.end < left.timestamp) {
+      const auto end =
+          *static_cast<const ExactTime*>(until_->invoke(key.object, value, nullptr, flow));
+      left.end = end.timestamp;
+      left.end_nanos = end.nanos;
+      if (end < time) {
         return {};
       }
     }
@@ -138,9 +152,9 @@ class ValidityJoin final : public JoinOperator {
     for (std::uint32_t i = 0; i < records_.size(kRightSide); ++i) {
       bounds_.make_room();
       WEIR_TRY_ASSIGN(const Row right, records_.get(kRightSide, i));
-      if (right.end >= horizon() && covers(left, right.timestamp)) {
+      if (right.end >= horizon() && covers(time, left, time_of(right))) {
         WEIR_TRY_ASSIGN(const void* partner, values_[kRightSide]->read(right.value));
-        emit(key, value, partner, right.timestamp, flow);
+        emit(key, value, partner, time_of(right), flow);
       }
     }
     while (spec_.has_unique_left && !spec_.is_bounded() && records_.size(kRightSide) > 0) {
@@ -153,7 +167,8 @@ class ValidityJoin final : public JoinOperator {
   Status require_no_overlap(const Row& left) {
     for (std::uint32_t i = 0; i < records_.size(kLeftSide); ++i) {
       WEIR_TRY_ASSIGN(const Row other, records_.get(kLeftSide, i));
-      if (other.timestamp <= left.end && left.timestamp <= other.end) {
+      if (time_of(other) <= end_of(left) &&
+          ExactTime{left.timestamp, left.nanos} <= end_of(other)) {
         throw_returned(Error(
             Errc::kInvalidRecord,
             fmt::format("the join has unique_left, but the left records of one key at {} and {} "
@@ -164,9 +179,9 @@ class ValidityJoin final : public JoinOperator {
     return {};
   }
 
-  void emit(const JoinKey& key, const void* left, const void* right, Timestamp partner,
+  void emit(const JoinKey& key, const void* left, const void* right, ExactTime partner,
             const Flow& cause) {
-    Flow flow = result_flow(cause, key, std::max(cause.record.timestamp, partner));
+    Flow flow = result_flow(cause, key, std::max(cause.exact_time(), partner));
     results_.emit(key.object, left, right, flow);
   }
 
@@ -241,9 +256,10 @@ class ValidityJoin final : public JoinOperator {
   PartnerValues left_values_;
   JoinResults results_;
   KeyedRecords records_;
-  // These three only with bounds.
+  // These only with bounds.
   std::unique_ptr<ErasedFunction> until_;
   Timestamp* time_ = nullptr;
+  std::optional<StoredTimes> stored_times_;
   std::optional<TimerQueue> expiry_;
 };
 

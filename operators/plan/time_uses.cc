@@ -49,14 +49,14 @@ TimeNeeds time_needs_of(const Plan& plan, const PlanNode& node) {
   const bool measures = node.traits.time == TimeUse::kMeasures ||
                         uses_a_store(plan, node, has_versions) ||
                         (windows != nullptr && !has_aligned_windows(*windows));
-  const bool joins_streams = !node.join_inputs.empty() && node.traits.takes_events;
+  const bool joins_streams = node.op == Operator::kStreamJoin || node.op == Operator::kValidityJoin;
   return {.needs_time = windows != nullptr || measures || sorts ||
                         node.op == Operator::kRateLimit ||
                         uses_a_store(plan, node, has_event_timers),
-          .needs_fractions = sorts || uses_a_store(plan, node, picks_by_time),
-          .ignores_fractions = measures,
+          .needs_fractions =
+              sorts || (measures && joins_streams) || uses_a_store(plan, node, picks_by_time),
+          .ignores_fractions = measures && !joins_streams,
           .cuts_times = node.op == Operator::kToStream || node.kind == NodeKind::kLanes ||
-                        joins_streams ||
                         (node.kind == NodeKind::kSink && node.is_internal &&
                          !carries_fractions(plan, node.topics.front())),
           .replaces_times = windows != nullptr};

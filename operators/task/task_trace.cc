@@ -1,6 +1,7 @@
 #include "operators/task/task_trace.h"
 
 #include "operators/task/byte_fields.h"
+#include "operators/task/stored_fractions.h"
 #include "operators/task/trace_cause.h"
 
 #include <weir/operators/internal/collection_rows.h>
@@ -51,6 +52,9 @@ std::string traced_key_of(state::StoreKind kind, ByteView stored) {
 NullableBytes traced_value_of(state::StoreKind kind, NullableBytes stored) {
   if (!stored.is_null() && kind == state::StoreKind::kKeyValueWithHeaders) {
     return state::HeadersValue::parse(stored.view()).value;
+  }
+  if (kind == state::StoreKind::kWindowWithDuplicates && !stored.is_null()) {
+    return FractionalValue::parse(stored.view()).value;
   }
   return kind == state::StoreKind::kVersioned ? state::value_of_version(stored) : stored;
 }

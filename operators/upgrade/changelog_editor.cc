@@ -1,6 +1,7 @@
 #include "operators/upgrade/changelog_editor.h"
 
 #include "operators/commit/session_keys.h"
+#include "operators/task/stored_fractions.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/endian.h>
@@ -21,7 +22,9 @@ constexpr std::string_view kLayoutHeader = "weir.layout";
 
 Result<std::string> call_upgrade(const StateUpgrade& upgrade, ByteView bytes) {
   try {
-    return upgrade.convert(bytes);
+    const FractionalValue row = FractionalValue::parse(bytes);  // it may be that of a join
+    WEIR_TRY_ASSIGN(std::string value, upgrade.convert(row.value));
+    return value.insert(0, bytes.substr(0, bytes.size() - row.value.size()));
   } catch (const std::exception& thrown) {
     return Error(Errc::kHandlerThrew, thrown.what());
   } catch (...) {

@@ -1,6 +1,7 @@
 #include "operators/upgrade/row_attribution.h"
 
 #include "operators/join/grace_buffer.h"
+#include "operators/join/unmatched_records.h"
 #include "operators/plan/record_path.h"
 
 #include <weir/state/row_key.h>
@@ -73,6 +74,7 @@ void attribute_join_rows(const PlanStore& store, RowAttribution& rows) {
   } else if (store.layout.value.starts_with("join<either<") &&
              !store.name.ends_with("-subscription-store")) {
     rows.key.prefix = kTimeAndFlag;
+    rows.key.may_be_part = true;
   } else {
     rows.obstacle = "its rows refer to the partitions of another table";
   }
@@ -84,7 +86,9 @@ NullableBytes RecordKeyPlace::find_in(ByteView key) const {
   if (key.size() < prefix + suffix) {
     return {};
   }
+  const bool is_part = may_be_part && (key[prefix - 1] & kUnmatchedPartFlag) != 0;
   key = key.substr(prefix, key.size() - prefix - suffix);
+  key.remove_prefix(is_part ? std::min(key.size(), sizeof(std::uint32_t)) : 0);
   key = may_have_rank ? without_buffer_rank(key) : key;
   if (is_first_of_pair) {
     const Result<NullableBytes> first = take_element(key);

@@ -17,6 +17,7 @@ struct RecordKeyPlace {
   std::size_t suffix = 0;
   std::size_t prefix = 0;
   bool may_have_rank = false;  // of a GraceBuffer
+  bool may_be_part = false;    // of a list of UnmatchedRecords
   bool is_first_of_pair = false;
   std::size_t window_suffix = 0;  // added by upstream aggregations
 

@@ -21,11 +21,25 @@ MaybeRow joined_rows(const Node& node, const Row* left, const Row* right) {
   return exists ? paired(left, right, node.salt) : MaybeRow();
 }
 
-bool are_partners(const Node& node, const Event& a, const Event& b) {
-  const Millis right_after_left = a.is_second ? a.time - b.time : b.time - a.time;
-  return a.is_second != b.is_second &&
-         (node.op == Op::kJoinForever ||
-          (right_after_left >= -node.size && right_after_left <= node.advance));
+std::pair<Millis, int> exact_time_of(const Event& event) {
+  return {event.time, event.micros};
+}
+
+// Sets `certainty` if that depends on an unknown fraction. The end of kJoinUntil is a millisecond.
+bool are_partners(const Node& node, const Event& a, const Event& b, Certainty& certainty) {
+  if (a.is_second == b.is_second || node.op == Op::kJoinForever) {
+    return a.is_second != b.is_second;
+  }
+  const Event& left = a.is_second ? b : a;
+  const Event& right = a.is_second ? a : b;
+  const Millis delay = right.time - left.time;
+  const bool is_first = delay == -node.size;
+  const bool is_last = delay == node.advance && node.op != Op::kJoinUntil;
+  if ((is_first || is_last) && std::min(left.micros, right.micros) == Event::kUnknownMicros) {
+    certainty = Certainty::kNothing;
+  }
+  return delay >= -node.size && delay <= node.advance &&
+         (!is_first || right.micros >= left.micros) && (!is_last || right.micros <= left.micros);
 }
 
 // The pairs that one record completes have no defined order.
@@ -35,7 +49,9 @@ Event pair_of_events(const Node& node, const Event& later, const Event& earlier,
   result.value = later.is_second ? paired(&*earlier.value, &*later.value, node.salt)
                                  : paired(&*later.value, &*earlier.value, node.salt);
   result.time = std::max(later.time, earlier.time);
-  result.micros = later.micros == 0 && earlier.micros == 0 ? 0 : Event::kUnknownMicros;
+  result.micros = std::min(later.micros, earlier.micros) == Event::kUnknownMicros
+                      ? Event::kUnknownMicros
+                      : std::max(exact_time_of(later), exact_time_of(earlier)).second;
   result.path = extend_path(later.path, std::to_string(number));
   return result;
 }
@@ -52,13 +68,9 @@ Event unmatched_event(const Step& step, const Event& event, std::size_t number) 
     result.value = row;
   }
   result.time = event.time;
-  result.micros = event.micros == 0 ? 0 : Event::kUnknownMicros;
+  result.micros = event.micros;
   result.path = extend_path(result.path, std::to_string(number));
   return result;
-}
-
-std::pair<Millis, int> exact_time_of(const Event& event) {
-  return {event.time, event.micros};
 }
 
 // `events`: those of one key. Sets `is_certain` to false if another one could be the partner.
@@ -104,7 +116,7 @@ Output join_streams(const Step& step) {
     std::vector<bool> is_matched(events.size());
     for (std::size_t later = 0; later < events.size(); ++later) {
       for (std::size_t earlier = 0; earlier < later; ++earlier) {
-        if (are_partners(step.node, events[later], events[earlier])) {
+        if (are_partners(step.node, events[later], events[earlier], output.certainty)) {
           is_matched[later] = is_matched[earlier] = true;
           output.events.push_back(
               pair_of_events(step.node, events[later], events[earlier], output.events.size()));

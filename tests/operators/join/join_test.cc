@@ -2,6 +2,8 @@
 #include "tests/support/succeeds.h"
 
 #include <weir/operators/testing/topology_test_driver.h>
+#include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/json_text.h>
 #include <weir/runtime/murmur2.h>
 #include <weir/state/json_serde.h>
 
@@ -296,6 +298,74 @@ TEST_F(Joins, DeletesAnExposedForeignKeyResultThatAFilterNowRejects) {
     return left.join_on(right, initial, both, "j", TextStore{"result"})
         .filter([](const Text& value) { return value == "f1+F"; });
   });
+}
+
+TEST_F(Joins, KeepMoreUnmatchedRecordsOfOneKeyAndTimeThanARowHolds) {
+  create_topics();
+  builder_.from(kLeft).left_join(builder_.from(kRight), kWindows, maybe_both, {"j"}).to(kOut);
+  std::vector<Text> expected;
+  for (const Text key : {"matched", "unmatched"}) {
+    for (int i = 0; i < 1200; ++i) {
+      const Text value = std::to_string(i) + Text(1000, '.');
+      send("left", key, value.c_str());
+      expected.push_back(key + "=" + both(value, key == "matched" ? "r" : "none"));
+    }
+  }
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_EQ(results().size(), 0U);
+  ASSERT_TRUE(succeeds(start()));
+  send("right", "matched", "r", 2);
+  send("right", "z", "r", 100);
+  EXPECT_TRUE(results() == expected);
+  ASSERT_TRUE(succeeds(start()));
+  send("right", "z", "r", 200);
+  EXPECT_EQ(results().size(), 0U);
+}
+
+TEST_F(Joins, HaveTheDocumentedPartsOfALongList) {
+  builder_.from(kLeft).left_join(builder_.from(kRight), kWindows, maybe_both, {"j"}).to(kOut);
+  testing::TopologyTestDriver driver(std::move(builder_).build());
+  ASSERT_TRUE(succeeds(driver.pipe(kLeft, "k", Text(9000, 'a'), 1)));
+  ASSERT_TRUE(succeeds(driver.pipe(kLeft, "k", "b", 1)));
+  const auto rows = driver.rows("j-left-shared-join-store");
+  ASSERT_EQ(rows.size(), 2U);
+  EXPECT_EQ(hex_text(rows[0].key), "0000000000000001016b");
+  EXPECT_EQ(hex_text(rows[0].value), "02000000010100000001000000020162");
+  EXPECT_EQ(hex_text(rows[1].key), "000000000000000103000000006b");
+  EXPECT_THAT(hex_text(rows[1].value), ::testing::StartsWith("0100000001000023290161"));
+  ASSERT_TRUE(succeeds(driver.finish_input()));
+  EXPECT_TRUE(driver.rows("j-left-shared-join-store").empty());
+}
+
+// Release 0.7 stored only the value, and committed no time under a name with '#' for that store.
+TEST_F(Joins, CompareTheRowsOfRelease07ByMilliseconds) {
+  create_topics();
+  const auto micros = [](const Text& value) {
+    return std::chrono::sys_time<std::chrono::microseconds>(
+        std::chrono::microseconds(std::stoll(value)));
+  };
+  const JoinWindows windows{milliseconds(0), milliseconds(10), milliseconds(5)};
+  builder_.from(kLeft, micros).join(builder_.from(kRight, micros), windows, both, {"j"}).to(kOut);
+  send("left", "old", "1000");
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_EQ(results().size(), 0U);
+  ASSERT_TRUE(succeeds(app_->stop(std::chrono::seconds(10))));
+  EXPECT_EQ(world_.memory.records({"app-j-this-join-store-changelog", PartitionId(0)}).at(0).value,
+            "1000");
+  std::vector<PartitionOffset> offsets = world_.memory.admin().group_offsets("app").value();
+  std::size_t erased = 0;
+  for (auto& [partition, committed] : offsets) {
+    CommitMetadata metadata = decode_commit_metadata(committed.metadata).value();
+    erased += metadata.processors.erase("j-this-join-store#");
+    committed.metadata = encode_commit_metadata(metadata);
+  }
+  ASSERT_GT(erased, 0U);
+  ASSERT_TRUE(succeeds(world_.memory.make_group("app").value()->commit(offsets)));
+  send("left", "new", "2000");
+  send("right", "old", "11500");
+  send("right", "new", "12500");
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_THAT(results(), ElementsAre("old=1000+11500"));
 }
 
 // The keys are twenty times the bound of a store, and twice the size at which it refuses more.

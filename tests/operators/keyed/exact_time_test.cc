@@ -3,6 +3,7 @@
 #include "tests/support/succeeds.h"
 
 #include <weir/operators/testing/topology_test_driver.h>
+#include <weir/runtime/json_text.h>
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -111,6 +112,89 @@ TEST_P(ExactTimes, JoinAsofAgreesWithANestedLoop) {
   for_each_seed(GetParam(), quoted(milliseconds(0)), 2, [](const auto& world, const auto& sorted) {
     EXPECT_EQ(world.output(), nested_loop_join(sorted));
   });
+}
+
+// The pairs in which the right record is 0 to `after` later, and the left records without one.
+std::set<Text> pairs_within(const std::vector<EventInput>& inputs, Number after, bool is_left) {
+  std::set<Text> lines;
+  for (const EventInput& left : inputs) {
+    const std::size_t before = lines.size();
+    for (const EventInput& right : inputs) {
+      const Number delay = right.event.at - left.event.at;
+      if (left.topic == "events" && right.topic == "others" &&
+          right.event.name == left.event.name && delay >= 0 && delay <= after) {
+        lines.insert(left.event.name + "=" + both_ids(left.event, &right.event));
+      }
+    }
+    if (is_left && left.topic == "events" && lines.size() == before) {
+      lines.insert(left.event.name + "=" + both_ids(left.event, nullptr));
+    }
+  }
+  return lines;
+}
+
+Text pair_ids(const Event& left, const Event& right) {
+  return both_ids(left, &right);
+}
+
+Topology joined_within(milliseconds after, bool is_until) {
+  StreamBuilder builder;
+  const auto name_of = [](const Text& /*key*/, const Event& event) { return event.name; };
+  const auto left = builder.from(kEvents, time_of).select_key(name_of);
+  const auto right = builder.from(kOtherEvents, time_of).select_key(name_of);
+  const Grace grace{milliseconds(2)};
+  const auto until = [after](const Event& event) { return time_of(event) + after; };
+  (is_until ? left.join("j", right, JoinUntil{until, grace}, pair_ids)
+            : left.left_join("j", right, {milliseconds(0), after, grace}, both_ids))
+      .to("out");
+  return std::move(builder).build();
+}
+
+TEST_P(ExactTimes, JoinsOfStreamsAgreeWithANestedLoop) {
+  for (const bool is_until : {false, true}) {
+    for_each_seed(GetParam(), joined_within(milliseconds(1), is_until), 2,
+                  [is_until](const auto& world, const auto& sorted) {
+                    EXPECT_EQ(world.output(), pairs_within(sorted, kMilli, !is_until));
+                  });
+  }
+}
+
+TEST(ExactJoins, PairNoPaymentBeforeItsOrderOrAfterItsWindow) {
+  for (const bool is_until : {false, true}) {
+    PipelineWorld world;
+    ASSERT_TRUE(succeeds(
+        world.run(joined_within(milliseconds(1000), is_until),
+                  {quote(1, 0), trade(7, 800), quote(2, 1'000'800), quote(3, 1'000'801)})));
+    EXPECT_THAT(world.output(), ElementsAre("a=7:2"));
+  }
+}
+
+TEST(ExactJoins, PassTheExactTimeOn) {
+  StreamBuilder builder;
+  const auto quotes = builder.from(kOtherEvents, time_of);
+  const JoinWindows windows{milliseconds(0), milliseconds(1), kNoGrace};
+  builder.from(kEvents, time_of)
+      .join("first", quotes, windows, [](const Event&, const Event& right) { return right; })
+      .join("second", quotes, windows, pair_ids)
+      .to("out");
+  PipelineWorld world;
+  ASSERT_TRUE(succeeds(
+      world.run(std::move(builder).build(), {quote(1, 100), trade(7, 200), quote(2, 300)})));
+  EXPECT_THAT(world.output(), ElementsAre("x=2:2"));
+}
+
+TEST(ExactJoins, HaveTheDocumentedRows) {
+  const auto row_of = [](bool is_until, Number micros, std::string_view store) {
+    testing::TopologyTestDriver driver(joined_within(milliseconds(1), is_until));
+    EXPECT_TRUE(succeeds(driver.pipe(kEvents, "x", trade(7, micros).event, 0)));
+    return hex_text(driver.rows(store).at(0).value);
+  };
+  using ::testing::StartsWith;
+  EXPECT_THAT(row_of(false, 0, "j-this-join-store"), StartsWith("7b22"));
+  EXPECT_THAT(row_of(false, 500, "j-this-join-store"),
+              StartsWith("ffffffffffffffffff6e616e6f730007a1207b22"));
+  EXPECT_THAT(row_of(true, 500, "j-join-records"),
+              StartsWith("80000000000000000007a1200007a1200000019cad8fac017b22"));
 }
 
 TEST_P(ExactTimes, JoinAsofWaitsForASideThatIsHeldUpstream) {
@@ -278,7 +362,7 @@ TEST(PrecisionWarnings, NameEachOperatorThatComparesMilliseconds) {
   trades.group_by_key().windowed_by(TimeWindows::tumbling(hours(1), kNoGrace)).count("exact");
   const Topology topology = std::move(builder).build();
   EXPECT_EQ(warnings_of(topology, {quote(1, 100), trade(7, 500), trade(8, 600)}, "compares event"),
-            6U);
+            5U);
   EXPECT_EQ(warnings_of(topology, {quote(1, 1000), trade(7, 5000)}, "millisecond"), 0U);
 }
 

@@ -13,7 +13,7 @@
 namespace weir {
 
 /// The window of a join of two streams. A right record joins a left record with the same key if its
-/// timestamp is in `[left - before, left + after]`. Each side keeps its records for
+/// exact time is in `[left - before, left + after]`. Each side keeps its records for
 /// `before + after + grace`.
 struct JoinWindows {
   /// Creates a window from its three durations.
@@ -55,7 +55,8 @@ struct StreamJoined {
 };
 
 /// Join bounds that depend on the left record. A right record joins a left record with the same key
-/// if its timestamp is between that of the left record and `until(left)`, inclusive.
+/// if its exact time is between that of the left record and `until(left)`, inclusive. An end whose
+/// type has no fractions of a millisecond includes its whole millisecond.
 template <class F>
 struct JoinUntil {
   F until;      ///< Returns milliseconds since 1970 or a `std::chrono::sys_time`.

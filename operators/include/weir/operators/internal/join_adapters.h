@@ -222,16 +222,19 @@ class KeyFunction final : public ErasedFunctionOf<Owned<PlainOf<Owned<ResultOf<F
 
 // The end of the validity of a left record with a plain value V.
 template <class K, class V, class F>
-class UntilFunction final : public ErasedFunctionOf<Timestamp> {
+class UntilFunction final : public ErasedFunctionOf<ExactTime> {
  public:
   explicit UntilFunction(const F& function) : function_(function) {}
 
   void* invoke(const void* key, const void* first, const void* /*second*/,
                const Flow& flow) override {
     return with_type<K>(key, [&](const K* typed) {
-      const ExactTime until = internal::to_exact_time(
-          call(function_, typed, *static_cast<const V*>(first), flow.record));
-      return keep(until.timestamp);
+      const auto time = call(function_, typed, *static_cast<const V*>(first), flow.record);
+      const ExactTime until = internal::to_exact_time(time);
+      // A type without fractions stands for the whole millisecond.
+      constexpr bool kIsWhole = std::is_integral_v<decltype(time)> ||
+                                std::is_convertible_v<decltype(time), MillisecondTime>;
+      return keep(ExactTime{until.timestamp, kIsWhole ? ExactTime::kNanosMax : until.nanos});
     });
   }
 
