@@ -1,3 +1,5 @@
+#include "operators/aggregate/column_sum.h"
+#include "operators/aggregate/column_value_tree.h"
 #include "operators/aggregate/quantile_sketch.h"
 
 #include <weir/operators/internal/column_list.h>
@@ -23,11 +25,11 @@ constexpr std::size_t kOrderStateBytes = sizeof(Timestamp) + sizeof(std::int32_t
   throw_returned(Error(Errc::kInvalidRecord, message));
 }
 
-[[noreturn]] void throw_invalid_state(const StateColumn& column) {
-  refuse_column(fmt::format("the state of {} is damaged, or is of another program", column.name));
+[[noreturn]] void throw_invalid_state(const std::string& column) {
+  refuse_column(fmt::format("the state of {} is damaged, or is of another program", column));
 }
 
-ByteView take_state(const StateColumn& column, ByteView& states) {
+ByteView take_state(const std::string& column, ByteView& states) {
   if (states.empty()) {
     return {};
   }
@@ -54,7 +56,7 @@ template <std::size_t N>
 std::array<double, N> read_moments(const StateColumn& column, ByteView state) {
   std::array<double, N> numbers{};
   if (!state.empty() && state.size() != sizeof(numbers)) {
-    throw_invalid_state(column);
+    throw_invalid_state(column.name);
   }
   for (std::size_t i = 0; i < state.size() / sizeof(double); ++i) {
     numbers[i] = std::bit_cast<double>(load_be<std::uint64_t>(state.data() + (i * sizeof(double))));
@@ -72,25 +74,70 @@ void append_moments(const StateColumn& column, std::initializer_list<double> num
   }
 }
 
+struct MeanSums {
+  ColumnSum values;  // each times its weight
+  ColumnSum weights;
+
+  void add(const StateColumn& column, ByteView state) {
+    if (state.size() == 2 * sizeof(double)) {
+      const auto [value, weight] = read_moments<2>(column, state);
+      values.add(value);
+      weights.add(weight);
+    } else if (!state.empty() && !(values.add_stored(state) && weights.add_stored(state))) {
+      throw_invalid_state(column.name);
+    }
+  }
+  void write(const StateColumn& column, std::string& out) {
+    const auto sum = values.rounded<double>();
+    const auto weight = weights.rounded<double>();
+    if (!std::isfinite(sum) || !std::isfinite(weight)) {
+      throw_column_overflow(column.name);
+    }
+    if (values.is_whole<double>() && weights.is_whole<double>()) {
+      append_moments(column, {sum, weight}, out);
+    } else {
+      values.write(out);
+      weights.write(out);
+    }
+  }
+};
+
+void append_mean(const StateColumn& column, const ColumnSample& sample, std::string& out) {
+  if (sample.weight == 1) {
+    append_moments(column, {sample.value, 1}, out);
+    return;
+  }
+  MeanSums sums;
+  sums.values.add_product(sample.value, sample.weight);
+  sums.weights.add(sample.weight);
+  sums.write(column, out);
+}
+
 MergedState merge_means(const StateColumn& column, ByteView state, ByteView other,
                         std::string& out) {
-  const auto [sum, weight] = read_moments<2>(column, state);
-  const auto [other_sum, other_weight] = read_moments<2>(column, other);
-  const double values = decimal_sum(sum, other_sum, column.name);
-  double total = decimal_sum(weight, other_weight, column.name);
-  // Weights that cancel can leave a rounding error, and a division by that has any result.
-  if (std::abs(total) < std::abs(weight) * 0x1p-40 && total != std::trunc(total)) {
-    total = 0;
-  }
-  append_moments(column, {values, total}, out);
-  if (total == 0) {
-    return {};
-  }
-  const double mean = decimal_quotient(values, total);
-  if (!std::isfinite(mean)) {
+  MeanSums sums;
+  sums.add(column, state);
+  sums.add(column, other);
+  sums.write(column, out);
+  const std::optional<double> mean = sums.values.divided_by(sums.weights);
+  if (!std::isfinite(mean.value_or(0))) {
     throw_column_overflow(column.name);
   }
   return {mean};
+}
+
+// A state begins with the result. If an upgrade function has changed the member, that counts.
+template <class T>
+void add_member_or_state(T member, const std::string& column, ByteView state, ColumnSum& sum) {
+  if (state.size() < sizeof(double) ||
+      std::bit_cast<double>(load_be<std::uint64_t>(state.data())) != static_cast<double>(member)) {
+    sum.add(member);
+    return;
+  }
+  state.remove_prefix(sizeof(double));
+  if (!sum.add_stored(state)) {
+    throw_invalid_state(column);
+  }
 }
 
 // The update of Chan, Golub and LeVeque. A sum of squares would cancel for values far from zero.
@@ -106,16 +153,18 @@ MergedState merge_deviations(const StateColumn& column, ByteView state, ByteView
 }
 
 MergedState merge_sketches(const StateColumn& column, ByteView state, ByteView other,
-                           std::string& out) {
+                           std::string& out, RowStates* values) {
   constexpr std::size_t kBucketsMax = 9000;
-  constexpr std::size_t kExactBucketsMax = 50'000;  // they fit into a changelog record
+  const auto [root, recent] = QuantileState::parse(state);
+  QuantileState::append_root(root, out);
   std::string converted;
   std::string other_converted;
-  state = QuantileSketch::in_present_format(state, converted);
+  state = QuantileSketch::in_present_format(recent, converted);
   other = QuantileSketch::in_present_format(other, other_converted);
   if ((!state.empty() && !QuantileSketch::is_valid(state)) ||
-      (!other.empty() && !QuantileSketch::is_valid(other))) {
-    throw_invalid_state(column);
+      (!other.empty() && !QuantileSketch::is_valid(other)) ||
+      (!root.empty() && values == nullptr)) {
+    throw_invalid_state(column.name);
   }
   const std::size_t begin = out.size();
   if (state.empty() || other.empty()) {
@@ -123,27 +172,26 @@ MergedState merge_sketches(const StateColumn& column, ByteView state, ByteView o
   } else {
     QuantileSketch(state).merge(QuantileSketch(other), out);
   }
-  const bool is_exact = column.statistic == Statistic::kExactQuantile;
-  if (!is_exact) {
+  const auto merged = [&] { return QuantileSketch(ByteView(out).substr(begin)); };
+  // A sketch that has lost digits stays approximate.
+  if (out.size() > begin &&
+      (column.statistic == Statistic::kApproximateQuantile || !merged().is_exact())) {
     QuantileSketch::coarsen(begin, out);
+    if (merged().buckets() > kBucketsMax) {
+      refuse_column(fmt::format(
+          "the values of {} cover more than 38 powers of ten; round or limit them", column.name));
+    }
   }
-  const QuantileSketch merged(ByteView(out).substr(begin));
-  if (is_exact && merged.buckets() > kExactBucketsMax) {
-    refuse_column(fmt::format("{} has more than {} different values; round them, or use quantile()",
-                              column.name, kExactBucketsMax));
-  }
-  if (!is_exact && merged.buckets() > kBucketsMax) {
-    refuse_column(fmt::format(
-        "the values of {} cover more than 38 powers of ten; round or limit them", column.name));
-  }
-  return {merged.quantile(column.fraction)};
+  return {root.empty()
+              ? merged().quantile(column.fraction)
+              : ValueTree(*values, root).quantile(column.fraction, ByteView(out).substr(begin))};
 }
 
 MergedState merge_orders(const StateColumn& column, ByteView state, ByteView other,
                          std::string& out) {
   const auto order_of = [&](ByteView bytes) {
     if (bytes.size() != kOrderStateBytes) {
-      throw_invalid_state(column);
+      throw_invalid_state(column.name);
     }
     return std::pair(load_be<Timestamp>(bytes.data()),
                      load_be<std::int32_t>(bytes.data() + sizeof(Timestamp)));
@@ -156,15 +204,15 @@ MergedState merge_orders(const StateColumn& column, ByteView state, ByteView oth
 }
 
 MergedState merge_present(const StateColumn& column, ByteView state, ByteView other,
-                          std::string& out) {
+                          std::string& out, RowStates* values) {
   switch (column.statistic) {
     case Statistic::kMean:
       return merge_means(column, state, other, out);
     case Statistic::kStddev:
       return merge_deviations(column, state, other, out);
     case Statistic::kQuantile:
-    case Statistic::kExactQuantile:
-      return merge_sketches(column, state, other, out);
+    case Statistic::kApproximateQuantile:
+      return merge_sketches(column, state, other, out, values);
     case Statistic::kEarliest:
     case Statistic::kLatest:
       break;
@@ -185,13 +233,13 @@ void append_present(const StateColumn& column, const ColumnSample& sample, Recor
   }
   switch (column.statistic) {
     case Statistic::kMean:
-      append_moments(column, {sample.value * sample.weight, sample.weight}, out);
+      append_mean(column, sample, out);
       break;
     case Statistic::kStddev:
       append_moments(column, {1, sample.value, 0}, out);
       break;
     case Statistic::kQuantile:
-    case Statistic::kExactQuantile:
+    case Statistic::kApproximateQuantile:
       QuantileSketch::append(sample.value, out);
       break;
     case Statistic::kEarliest:
@@ -213,14 +261,45 @@ void append_state(const StateColumn& column, const std::optional<ColumnSample>& 
 }
 
 MergedState merge_state(const StateColumn& column, ByteView& states, ByteView& others,
-                        std::string& out) {
-  const ByteView state = take_state(column, states);
-  const ByteView other = take_state(column, others);
+                        std::string& out, RowStates* values) {
+  const ByteView state = take_state(column.name, states);
+  const ByteView other = take_state(column.name, others);
   const std::size_t begin = begin_state(out);
-  const MergedState merged =
-      state.empty() && other.empty() ? MergedState() : merge_present(column, state, other, out);
+  const MergedState merged = state.empty() && other.empty()
+                                 ? MergedState()
+                                 : merge_present(column, state, other, out, values);
   end_state(begin, out);
   return merged;
+}
+
+template <std::floating_point T>
+void add_to_sum(T& total, T other, const SumStates& states) {
+  ColumnSum sum;
+  add_member_or_state(total, states.column, states.state, sum);
+  add_member_or_state(other, states.column, states.other, sum);
+  total = sum.rounded<T>();
+  if (!std::isfinite(total)) {
+    throw_column_overflow(states.column);
+  }
+  if (!sum.is_whole<T>()) {
+    Serde<double>::write(static_cast<double>(total), states.out);
+    sum.write(states.out);
+  }
+}
+
+template void add_to_sum(float&, float, const SumStates&);
+template void add_to_sum(double&, double, const SumStates&);
+template void add_to_sum(long double&, long double, const SumStates&);
+
+SumStates begin_sum_state(const std::string& column, ByteView& states, ByteView& others,
+                          std::string& out) {
+  begin_state(out);
+  return {column, take_state(column, states), take_state(column, others), out};
+}
+
+bool end_sum_state(std::size_t begin, std::string& out) {
+  end_state(begin + kStateSizeBytes, out);
+  return out.size() > begin + kStateSizeBytes;
 }
 
 // The state has the sum and the weight as of the last value. Both decay alike, so their quotient

@@ -1,5 +1,6 @@
 #include "operators/aggregate/columns_plan.h"
 
+#include "operators/aggregate/column_value_tree.h"
 #include "operators/calendar/window_shape.h"
 #include "operators/plan/plan.h"
 
@@ -17,6 +18,17 @@ void add_states_store(PlanBuilder& plan, NodeId node, StoreDeclaration rows) {
   plan.add_store(node, plan.plan().nodes[node].stores.front() + std::string(kRowStatesSuffix), rows,
                  false);
   plan.plan().stores.back().is_keyed_by_record = is_keyed_by_record;
+}
+
+void add_quantile_store(PlanBuilder& plan, NodeId node, const StoreDeclaration& rows) {
+  const std::string name =
+      plan.plan().nodes[node].stores.front() + std::string(kQuantileValuesSuffix);
+  StoreDeclaration values = declare_store<Bytes, Bytes>(name, rows.schema);
+  values.layout.key = compose_layout("distinct", {rows.layout.key});
+  values.layout.value = compose_layout("columns", {layout_of<Bytes>()});
+  plan.add_store(node, name, values, false);
+  plan.plan().stores.back().is_keyed_by_record = false;
+  plan.plan().stores.back().has_paired_keys = true;
 }
 
 void add_distinct_store(PlanBuilder& plan, NodeId node, const StoreDeclaration& rows,
@@ -90,14 +102,18 @@ Handle plan_columns(const GroupInput& input, StoreDeclaration store, const Colum
   const NodeId node =
       plan.add_aggregation(input.group, false, store, input.repartition, std::move(factory));
   const std::string& name = plan.plan().nodes[node].stores.front();
-  std::ranges::find(plan.plan().stores, name, &PlanStore::name)->columns =
-      std::make_shared<const ColumnSummary>(columns);
+  auto summary = std::make_shared<ColumnSummary>(columns);
+  summary->wrap_states = columns.has_quantiles ? &with_value_trees : nullptr;
+  std::ranges::find(plan.plan().stores, name, &PlanStore::name)->columns = std::move(summary);
   apply_window_options(plan, node);
   if (windows == nullptr && !columns.depends_on_order) {
     plan.ignore_order(node);
   }
-  if (columns.has_states) {
+  if (columns.has_states || columns.has_float_sums) {
     add_states_store(plan, node, store);
+  }
+  if (columns.has_quantiles) {
+    add_quantile_store(plan, node, store);
   }
   if (columns.distinct_counts > 0) {
     add_distinct_store(plan, node, store, windows);

@@ -28,10 +28,18 @@ bool DecodedRows::add(Entry* entry, Timestamp timestamp, const Flow& flow) {
   }
   if (!exists || memory_.is_full()) [[unlikely]] {
     write(row);
+    release(row);
+  } else if (row.updates == kUpdatesBetweenMoves && states_ != nullptr && states_->moves_values()) {
+    write(row);
+  }
+  return true;
+}
+
+void DecodedRows::release(Row& row) {
+  if (row.aggregate.get() != nullptr) {
     memory_.remove(bytes_of(row.aggregate.encoded_bytes()));
     row.aggregate = {};
   }
-  return true;
 }
 
 void DecodedRows::store(const Entry& entry) {
@@ -103,8 +111,9 @@ void DecodedRows::write(Row& row) {
       site_.task.fail(std::move(done).error(), FailureKind::kInfrastructure);
       throw_returned(site_.task.status().error());
     }
-    if (states_ != nullptr) {
-      states_->put(state::KeyValueStore::key(*row.entry), encoded.states, flow.record.timestamp);
+    if (states_ != nullptr && states_->put(state::KeyValueStore::key(*row.entry), encoded.states,
+                                           flow.record.timestamp)) {
+      release(row);
     }
   });
 }

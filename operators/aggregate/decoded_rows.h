@@ -33,6 +33,8 @@ class DecodedRows {
   void store_all();
 
  private:
+  static constexpr std::size_t kUpdatesBetweenMoves = 256;  // see RowStates::moves_values()
+
   struct Row {
     Entry* entry = nullptr;
     HeldAggregate aggregate = {};  // has no object if the row was deleted or did not fit
@@ -44,6 +46,7 @@ class DecodedRows {
   std::size_t bytes_of(std::size_t encoded_bytes) const;
   bool decode(Entry* entry, std::size_t number);
   void write(Row& row);
+  void release(Row& row);
   void warn_of_growth(const Entry& entry, std::size_t new_size, std::size_t updates);
 
   NodeSite site_;

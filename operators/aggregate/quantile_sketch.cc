@@ -115,6 +115,16 @@ void QuantileSketch::append(double value, std::string& out) {
   SketchWriter(0, 1, value, value, out).add(value, 1);
 }
 
+void QuantileSketch::append_buckets(ByteView buckets, std::string& out) {
+  std::uint64_t count = 0;
+  for (std::size_t at = kSketchWord; at < buckets.size(); at += kBucketBytes) {
+    count += load_be<std::uint64_t>(buckets.data() + at);
+  }
+  SketchWriter(0, count, double_at(buckets.data()),
+               double_at(buckets.data() + buckets.size() - kBucketBytes), out)
+      .add_all(buckets);
+}
+
 // It takes the lowest level that has few enough buckets, or else the highest that the range allows.
 // Further values can only raise both, so the order of the merges does not matter.
 void QuantileSketch::coarsen(std::size_t begin, std::string& out) {
@@ -241,10 +251,14 @@ std::size_t QuantileSketch::place_of_rank(std::uint64_t rank) const {
   return place(step);
 }
 
-double QuantileSketch::quantile(double fraction) const {
+std::uint64_t QuantileSketch::rank_of(double fraction, std::uint64_t count) {
   // The product can exceed a whole number by rounding, as 0.07 * 100 does.
-  const double product = fraction * static_cast<double>(count());
+  const double product = fraction * static_cast<double>(count);
   const auto rank = static_cast<std::uint64_t>(std::ceil(product - (product * 0x1p-50)));
+  return std::min(std::max<std::uint64_t>(rank, 1), count);
+}
+
+double QuantileSketch::value_of_rank(std::uint64_t rank) const {
   if (rank <= 1 || rank >= count()) {
     return rank <= 1 ? least() : greatest();
   }

@@ -23,6 +23,10 @@ class QuantileSketch {
   static ByteView in_present_format(ByteView bytes, std::string& converted);
   // Appends the sketch of one finite value.
   static void append(double value, std::string& out);
+  // Appends the exact sketch of a slice(), or of consecutive ones. Requires: it is not empty.
+  static void append_buckets(ByteView buckets, std::string& out);
+  // The nearest rank, from 1 to `count`. Requires: 0 <= fraction <= 1.
+  static std::uint64_t rank_of(double fraction, std::uint64_t count);
   // Shrinks the sketch from `begin` to the end of `out`, unless it has at most kExactValuesMax
   // different values.
   static void coarsen(std::size_t begin, std::string& out);
@@ -33,17 +37,19 @@ class QuantileSketch {
   std::size_t buckets() const;
   // Appends the sketch of the values of both. It is fastest if `other` is the smaller one.
   void merge(QuantileSketch other, std::string& out) const;
-  // The value of the nearest rank. Requires: 0 <= fraction <= 1.
-  double quantile(double fraction) const;
+  double value_of_rank(std::uint64_t rank) const;
+  double quantile(double fraction) const { return value_of_rank(rank_of(fraction, count())); }
+  bool is_exact() const { return level() == 0; }
+  std::uint64_t count() const;
+  double value_at(std::size_t index) const;
+  std::uint64_t count_at(std::size_t index) const;
+  // The bytes of these buckets.
+  ByteView slice(std::size_t from, std::size_t to) const;
 
  private:
   int level() const;
-  std::uint64_t count() const;
   double least() const;
   double greatest() const;
-  double value_at(std::size_t index) const;
-  std::uint64_t count_at(std::size_t index) const;
-  ByteView slice(std::size_t from, std::size_t to) const;
   std::size_t buckets_at(int coarser_level) const;
   std::size_t first_not_below(std::size_t from, double value) const;
   template <bool FromTop>

@@ -220,7 +220,12 @@ std::string RecordedColumn::label() const {
 }
 
 ColumnSources ColumnChange::state_sources() const {
-  return sources_among(*this, &RecordedColumn::has_state);
+  ColumnSources states = sources_among(*this, &RecordedColumn::has_state);
+  const std::size_t first_sum = positions_where(before, &RecordedColumn::has_state).size();
+  for (const std::optional<std::size_t> sum : sources_among(*this, &RecordedColumn::is_sum)) {
+    states.push_back(sum.has_value() ? std::optional(first_sum + *sum) : std::nullopt);
+  }
+  return states;
 }
 
 ColumnSources ColumnChange::distinct_sources() const {
@@ -242,7 +247,8 @@ bool ColumnChange::changes_rows() const {
 }
 
 bool ColumnChange::changes_states() const {
-  return changes_positions(*this, &RecordedColumn::has_state);
+  return changes_positions(*this, &RecordedColumn::has_state) ||
+         (keeps_states && changes_positions(*this, &RecordedColumn::is_sum));
 }
 
 bool ColumnChange::changes_distinct_values() const {

@@ -18,6 +18,7 @@ struct RecordedColumn {
   std::size_t distinct_call = 0;       // the number of its count_distinct() call
 
   bool has_state() const;
+  bool is_sum() const { return kind == "sum"; }
   bool is_distinct() const { return kind.starts_with("distinct "); }
   // For messages.
   std::string label() const;
@@ -32,8 +33,9 @@ struct ColumnChange {
   std::vector<RecordedColumn> after;
   ColumnSources sources = {};
   std::string conflict = {};  // a cause and its remedy
+  bool keeps_states = false;  // both programs have a store of column states
 
-  // Among the columns that have a state, and among the distinct counts.
+  // Among the columns that have a state followed by the sums, and among the distinct counts.
   ColumnSources state_sources() const;
   ColumnSources distinct_sources() const;
   // The columns of `after` that continue.

@@ -180,7 +180,7 @@ Status ColumnMigration::convert(Backend& log) const {
   if (columns != nullptr && change.changes_rows()) {
     WEIR_TRY(store_editor(log, before.changelog).convert(row_conversion(*this)));
   }
-  if (continues(&RecordedColumn::has_state) && change.changes_states()) {
+  if (change.keeps_states && change.changes_states()) {
     WEIR_TRY(store_editor(log, companion_changelog(before, kRowStatesSuffix))
                  .convert(conversion(*this, [sources = change.state_sources()](ByteView states) {
                    return rearranged_states(states, sources);

@@ -18,12 +18,13 @@ struct StoreDependency {
 };
 
 // Distinct values and column states do not need their rows, because a new row forgets them.
-constexpr std::array<StoreDependency, 10> kStoreDependencies{{{"", "-distinct"},
+constexpr std::array<StoreDependency, 11> kStoreDependencies{{{"", "-distinct"},
                                                               {"", "-index"},
                                                               {"-index", ""},
                                                               {"", "-frame"},
                                                               {"-frame", ""},
                                                               {"", "-columns"},
+                                                              {"", "-quantile-columns"},
                                                               {"-join-keys", "-join-records"},
                                                               {"-join-keys", "-join-expiry"},
                                                               {"-join-records", "-join-keys"},

@@ -228,24 +228,31 @@ class PlanComparison {
     if (next == nullptr) {
       return;
     }
-    const std::optional<ColumnChange> change = compare_columns(
+    std::optional<ColumnChange> change = compare_columns(
         rows, *next, {accepted_.kept.contains(rows.name), find_upgrade(rows, *next) != nullptr});
     if (!change.has_value()) {
       return;
     }
+    const auto needs = [&](std::string_view suffix) {
+      return find_recorded_state(new_states_, rows, next->name + std::string(suffix)) != nullptr;
+    };
+    const std::string states = rows.name + std::string(kRowStatesSuffix);
+    change->keeps_states =
+        needs(kRowStatesSuffix) && find_recorded_state(old_states_, rows, states) != nullptr;
     columns_.emplace(rows.name, *change);
     if (!change->conflict.empty()) {
       return;
     }
     for (RecordedState& state : old_states_) {
-      const bool has_states = state.name == rows.name + std::string(kRowStatesSuffix);
-      const bool has_values = state.name == rows.name + std::string(kDistinctValuesSuffix);
-      if (&state == &rows || has_states || has_values) {
+      for (const std::string_view suffix :
+           {std::string_view(), kRowStatesSuffix, kQuantileValuesSuffix, kDistinctValuesSuffix}) {
+        if (state.name != rows.name + std::string(suffix) || state.is_lanes != rows.is_lanes) {
+          continue;
+        }
         state.schema.parameters = with_columns_of(state.schema.parameters, next->schema.parameters);
-      }
-      if ((has_states && change->state_sources().empty()) ||
-          (has_values && change->distinct_sources().empty())) {
-        unused_.insert(state.name);
+        if (!needs(suffix)) {
+          unused_.insert(state.name);
+        }
       }
     }
   }

@@ -18,6 +18,7 @@ class PaneAggregator final : public AlignedAggregator {
       : AlignedAggregator(parts),
         maker_(*parts.input.objects),
         is_count_(parts.input.is_count),
+        has_large_states_(parts.states != nullptr && parts.states->moves_values()),
         memory_(rows(), HeldMemory::kDeferredBytesMax) {}
 
  protected:
@@ -67,12 +68,13 @@ class PaneAggregator final : public AlignedAggregator {
         charge(sum, 2 * sum.aggregate.measure(flow, {site(), rows(), key}));
       }
     }
-    if (memory_.is_full()) {
+    if (memory_.is_full() || (has_large_states_ && sum.aggregate.encoded_bytes() > kSumBytesMax)) {
       store_deferred();
     }
   }
 
  private:
+  static constexpr std::size_t kSumBytesMax = 32U << 10U;  // each record copies the states
   static constexpr std::size_t kSumsAhead = 2;
   static constexpr std::size_t kSumsLoadedTogether = 32;
 
@@ -120,6 +122,7 @@ class PaneAggregator final : public AlignedAggregator {
 
   AggregateMaker& maker_;
   bool is_count_;
+  bool has_large_states_;
   HeldMemory memory_;
   KeyNumbers keys_;
   std::vector<Sum> sums_;

@@ -3,13 +3,17 @@
 #include "tests/support/size_of_run.h"
 
 #include <weir/operators/testing/topology_test_driver.h>
+#include <weir/runtime/json_text.h>
 #include <weir/runtime/rng.h>
 #include <weir/state/aggregate_serde.h>
 #include <weir/state/decimal.h>
+#include <weir/state/serde_text.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <limits>
+#include <span>
 
 // tests/event_time/columns_test.cc compares all columns with a batch computation.
 namespace weir::test::columns_test {
@@ -229,36 +233,311 @@ TEST(Columns, LeaveNoResidueOfValuesThatCancel) {
   EXPECT_EQ(row_of(columns, {0.1, 0.1, 0.1}).value().first, 0.1);
 }
 
-TEST(DecimalSum, EqualsASumOfIntegers) {
+// A sum as a column keeps it.
+template <class T>
+struct RunningSum {
+  void add(T value) {
+    std::string next;
+    internal::add_to_sum(total, value, {"sum", state, {}, next});
+    state = next;
+  }
+  T total{};
+  std::string state = {};
+};
+
+TEST(ColumnSum, OfDecimalsEqualsASumOfIntegers) {
   Rng rng(testing::seed_of_run());
   for (const double unit : {1e1, 1e2, 1e5, 1e8, 1e12, 1024.0}) {
     std::int64_t exact = 0;
-    double total = 0;
+    RunningSum<double> sum;
     for (int i = 0; i < testing::rounds(20'000, 500'000); ++i) {
       const std::int64_t step = rng.between(-1'000'000'000, 1'000'000'000) >> rng.below(30);
       exact += step;
-      total = internal::decimal_sum(total, static_cast<double>(step) / unit);
-      ASSERT_EQ(total, static_cast<double>(exact) / unit) << unit << " at " << i;
+      sum.add(static_cast<double>(step) / unit);
+      ASSERT_EQ(sum.total, static_cast<double>(exact) / unit) << unit << " at " << i;
     }
   }
-  float small = 0;
-  for (int i = 0; i < 10'000; ++i) {
-    small = internal::decimal_sum(small, 0.1F);
-  }
-  EXPECT_EQ(small, 1000.0F);
-  EXPECT_EQ(internal::decimal_sum(1.0 / 3, 1e-300), 1.0 / 3);
 }
 
-TEST(Columns, WarnOfAValueThatIsLostInASum) {
-  const auto sum = RowColumns().sum(&Row::real, &itself);
-  const auto mean = RowColumns().mean(&Row::real, &itself);
-  const testing::CapturedLog log;
-  EXPECT_DOUBLE_EQ(row_of(sum, {1.0 / 3, 1e6, 0.1, 2.0 / 3}).value().real, 1'000'001.1);
-  EXPECT_THAT(log.text(), ::testing::Not(HasSubstr("too few digits")));
-  ASSERT_TRUE(row_of(sum, {1e16, 1, -1e16}).ok());
-  EXPECT_THAT(log.text(), HasSubstr("column 1 (sum) has too few digits to add 1 to 1e+16"));
-  ASSERT_TRUE(row_of(mean, {0.1, 1e15, -1e15}).ok());
-  EXPECT_THAT(log.text(), HasSubstr("column 1 (mean) has too few digits to add 0.1 to"));
+TEST(ColumnSum, IsExactForEachFloatingPointType) {
+  RunningSum<float> tenths;
+  RunningSum<float> ones{0x1p24F};
+  for (int i = 0; i < 10'000; ++i) {
+    tenths.add(0.1F);
+    ones.add(1);
+  }
+  EXPECT_EQ(tenths.total, 1000.0F);
+  EXPECT_EQ(ones.total, 16'787'216.0F);
+  RunningSum<long double> wide;
+  RunningSum<std::chrono::duration<double>> seconds;
+  for (const double value : {1e30, 1.0, 1.0, -1e30}) {
+    wide.add(static_cast<long double>(value));
+    seconds.add(std::chrono::duration<double>(value));
+  }
+  EXPECT_EQ(wide.total, 2);
+  EXPECT_EQ(seconds.total.count(), 2);
+}
+
+TEST(ColumnSum, KeepsValuesOfEveryMagnitude) {
+  std::vector<double> values;
+  for (int exponent = -1070; exponent < 1020; exponent += 7) {
+    values.push_back(std::ldexp(exponent % 2 == 0 ? 1.0 : -1.0, exponent));
+  }
+  RunningSum<double> sum{1.0 / 3};
+  for (const double sign : {1, -1}) {
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      sum.add(sign * values[i * 11 % values.size()]);
+    }
+  }
+  EXPECT_EQ(sum.total, 1.0 / 3);
+}
+
+struct SumCase {
+  std::vector<double> values;
+  double sum = 0;
+  double mean = 0;
+};
+
+// The results are from Python's math.fsum and fractions. The last three cases have decimals.
+std::vector<SumCase> sum_cases() {
+  return {{{1e+16, 1, 1, -1e+16}, 2.0, 0.5},
+          {{1e+100, 1e+50, 1, -1e+100, -1e+50}, 1.0, 0.2},
+          {{1e+16, 1, 3.3333333333333335e-17}, 1.0000000000000002e+16, 3333333333333333.5},
+          {{9007199254740992.0, 1, 7.888609052210118e-31}, 9007199254740994.0, 3002399751580331.0},
+          {{0.3333333333333333, 1000000.0, 0.1, 0.6666666666666666, -1000000.0},
+           1.0999999999999999,
+           0.22},
+          {{1e+300, 5e-324, -1e+300, 3.5e-323}, 4e-323, 1e-323},
+          {{245.80338977940386, 59038713.11313933, -941989.5434327705, 0.055191713487143385,
+            0.00029794910627384843},
+           58096969.428586006,
+           11619393.8857172},
+          {{0.1, 1e15, -1e15}, 0.1, 0.03333333333333333},
+          {{0.1, 0.2, 1e18, -0.3, -1e18}, 0.0, 0.0},
+          {{123456789012.345, 0.000001, 0.07, -123456789012.345}, 0.070001, 0.01750025}};
+}
+
+RowColumns sum_and_mean() {
+  return RowColumns().sum(&Row::real, &itself).mean(&Row::first, &itself);
+}
+
+TEST(Columns, RoundSumsAndMeansOnceInAnyOrder) {
+  for (auto [values, sum, mean] : sum_cases()) {
+    Driver driver(topology_of(sum_and_mean()));
+    std::ranges::sort(values);
+    std::int64_t key = 0;
+    for (bool has_next = true; has_next; has_next = std::ranges::next_permutation(values).found) {
+      ++key;
+      for (const double value : values) {
+        ASSERT_TRUE(driver.pipe(kNumbers, key, value, 1).ok());
+      }
+      ASSERT_EQ(driver.get(kRows, key).value_or(Row()).real, sum);
+      ASSERT_EQ(driver.get(kRows, key).value_or(Row()).first, mean) << sum;
+    }
+  }
+  const auto weighted = RowColumns().mean(&Row::first, &itself, [](double x) { return x * x; });
+  EXPECT_EQ(row_of(weighted, {1.0 / 3, 1e9 / 7, -1e9 / 7, 2.0 / 3}).value().first,
+            8.166666666666665e-18);
+}
+
+enum class Shape : std::uint8_t { kPlain, kCombined, kHopping, kSliding, kSession, kRolling };
+
+Topology shaped(Shape shape, const RowColumns& columns) {
+  constexpr milliseconds kSize(100);
+  constexpr Grace kGrace{milliseconds(1000)};
+  StreamBuilder builder;
+  const auto all = builder.from(kNumbers).group_by([](double /*value*/) { return kKey; });
+  const auto write = [&](const auto& windows) {
+    windows.emit(Emit::kOnClose).aggregate("rows", columns).to("out");
+  };
+  if (shape == Shape::kPlain) {
+    all.aggregate(kRows, columns).to("out");
+  } else if (shape == Shape::kCombined) {
+    all.pre_aggregate().aggregate(kRows, columns).to("out");
+  } else if (shape == Shape::kRolling) {
+    all.rolling("rows", Last{kSize}, columns).to("out");
+  } else if (shape == Shape::kSession) {
+    write(all.windowed_by(SessionWindows::with_gap(kSize, kGrace)));
+  } else {
+    write(all.windowed_by(shape == Shape::kSliding
+                              ? TimeWindows::sliding(kSize, kGrace)
+                              : TimeWindows::hopping(kSize, kSize / 2, kGrace)));
+  }
+  return std::move(builder).build();
+}
+
+// Runs of an application, whose records have the time 1010 unless they have another.
+struct NumberWorld : UpgradeWorld {
+  NumberWorld() : UpgradeWorld(2) {}
+
+  void add(std::span<const double> values, Timestamp time = 1010) {
+    for (const double value : values) {
+      std::string bytes;
+      Serde<double>::write(value, bytes);
+      produce("in", sent++ % 2, {{ByteView("12345678"), ByteView(bytes), time, {}}});
+    }
+  }
+  // Returns all results so far.
+  std::vector<Row> process(const Topology& topology) {
+    const std::unique_ptr<App> app = create(topology);
+    EXPECT_TRUE(app->start().ok());
+    const Status drained = drain(*this, *app);
+    EXPECT_TRUE(drained.ok()) << drained.error().to_string();
+    EXPECT_TRUE(app->stop(std::chrono::seconds(10)).ok());
+    std::vector<Row> rows;
+    for (const auto& record : memory.records({"out", PartitionId(0)})) {
+      rows.push_back(Serde<Row>::read(record.value.value()).value());
+    }
+    return rows;
+  }
+  // The last result with all values. A later record closes the windows.
+  Row finish(Shape shape, const Topology& topology) {
+    if (shape == Shape::kHopping || shape == Shape::kSliding || shape == Shape::kSession) {
+      add(std::array{0.0, 0.0}, 5000);
+    }
+    const std::vector<Row> rows = process(topology);
+    return rows.empty() ? Row() : rows.back();
+  }
+
+  std::int32_t sent = 0;
+};
+
+TEST(Columns, KeepSumsExactInEveryOperatorAndAcrossARestart) {
+  const RowColumns only_sum = RowColumns().sum(&Row::real, &itself);
+  for (const Shape shape : {Shape::kPlain, Shape::kCombined, Shape::kHopping, Shape::kSliding,
+                            Shape::kSession, Shape::kRolling}) {
+    for (const std::size_t index : {0U, 1U, 8U}) {
+      const auto [values, sum, mean] = sum_cases()[index];
+      const Topology topology = shaped(shape, index == 0 ? only_sum : sum_and_mean());
+      NumberWorld world;
+      world.add(std::span(values).first(3));
+      world.process(topology);
+      world.add(std::span(values).subspan(3));
+      const Row row = world.finish(shape, topology);
+      EXPECT_EQ(row.real, sum) << static_cast<int>(shape);
+      EXPECT_EQ(row.first, index == 0 ? Maybe() : mean) << static_cast<int>(shape);
+    }
+  }
+}
+
+TEST(Columns, KeepSumsExactWhenSessionsMergeAndRecordsLeaveAFrame) {
+  const Topology sessions = shaped(Shape::kSession, sum_and_mean());
+  NumberWorld merged;
+  merged.add(std::array{1e16, 1.0}, 1000);
+  merged.add(std::array{-1e16, 1.0}, 1200);
+  merged.process(sessions);
+  merged.add(std::array{1.0}, 1100);
+  EXPECT_EQ(merged.finish(Shape::kSession, sessions).real, 3);
+
+  NumberWorld rolled;
+  rolled.add(std::array{1e300}, 1000);
+  rolled.add(std::array{1e16, 1.0, 1.0 / 3}, 1050);
+  rolled.add(std::array{-1e16}, 1100);
+  EXPECT_EQ(rolled.process(shaped(Shape::kRolling, sum_and_mean())).back().real, 4.0 / 3);
+}
+
+TEST(Columns, KeepSumsExactWhenTheyChangePlaces) {
+  const auto negative = [](double x) { return -x; };
+  NumberWorld world;
+  world.add(std::array{1e16, 1.0});
+  world.process(shaped(Shape::kPlain, sum_and_mean().sum(&Row::second, negative)));
+  world.add(std::array{-1e16});
+  const auto swapped = RowColumns().sum(&Row::second, negative).sum(&Row::real, &itself);
+  const Row row = world.process(shaped(Shape::kPlain, swapped)).back();
+  EXPECT_EQ(row.real, 1);
+  EXPECT_EQ(row.second, -1);
+}
+
+TEST(Columns, HaveTheDocumentedStatesOfSumsAndMeans) {
+  Driver driver(topology_of(sum_and_mean()));
+  ASSERT_TRUE(driver.pipe(kNumbers, kKey, 0.1, 1).ok());
+  ASSERT_TRUE(driver.pipe(kNumbers, kKey, 0.2, 1).ok());
+  EXPECT_EQ(hex_text(driver.rows("rows-columns").at(0).value),
+            "0000003c010000000000000000000000000000000302bc800000000000003fd3"
+            "3333333333340000000000000000000000000000000002014000000000000000"
+            "0000002a3fd3333333333333010000000000000000000000000000000302bc80"
+            "0000000000003fd3333333333334");
+}
+
+// It stored the sum and the weight of a mean, here 0.3 and 2, and no state for a sum.
+TEST(Columns, ContinueTheStatesOfRelease07) {
+  const std::string old =
+      state::value_bytes("bytes", "000000103fd33333333333334000000000000000").value();
+  auto list = sum_and_mean().list_for<std::int64_t>("rows");
+  Row row{.real = 0.3, .first = 0.15, .second = {}};
+  ByteView states = old;
+  for (const double value : {1e16, 0.2, -1e16}) {
+    const internal::PartialRow<Row>& added = list.evaluate(value, {});
+    states = list.merge_states(row, states, added.row, added.states);
+  }
+  EXPECT_EQ(row.real, 0.5);
+  EXPECT_EQ(row.first, 0.1);
+}
+
+// The numbers from 1 to `count`, which must be no multiple of 7919.
+std::vector<double> shuffled_numbers(std::int64_t count) {
+  std::vector<double> values;
+  for (std::int64_t i = 0; i < count; ++i) {
+    values.push_back(static_cast<double>((i * 7919 % count) + 1));
+  }
+  return values;
+}
+
+TEST(Columns, HaveAnExactQuantileInEveryOperatorAndAcrossARestart) {
+  const auto columns = RowColumns()
+                           .quantile(&Row::real, &itself, 0.95)
+                           .approximate_quantile(&Row::first, &itself, 0.95)
+                           .quantile(&Row::second, [](double x) { return -x; }, 0.25);
+  const std::vector<double> values = shuffled_numbers(2000);
+  for (const Shape shape :
+       {Shape::kPlain, Shape::kCombined, Shape::kHopping, Shape::kSliding, Shape::kSession}) {
+    const Topology topology = shaped(shape, columns);
+    NumberWorld world;
+    world.add(std::span(values).first(1500));
+    world.process(topology);
+    world.add(std::span(values).subspan(1500));
+    const Row row = world.finish(shape, topology);
+    EXPECT_EQ(row.real, 1900) << static_cast<int>(shape);
+    EXPECT_NEAR(row.first.value_or(0), 1900, 19);
+    EXPECT_EQ(row.second, -1501);
+  }
+}
+
+TEST(Columns, HaveAnExactQuantileAfterEachRecordAndDeleteItsValues) {
+  Driver driver(topology_of(RowColumns().quantile(&Row::real, &itself, 0.5), milliseconds(100)));
+  Rng rng(testing::seed_of_run());
+  std::vector<double> sorted;
+  for (int i = 0; i < 2500; ++i) {
+    const double value = static_cast<double>(rng.between(-2000, 3000)) * (i % 9 == 0 ? 1e-40 : 0.1);
+    sorted.insert(std::ranges::upper_bound(sorted, value), value);
+    ASSERT_TRUE(driver.pipe(kNumbers, kKey, value, 1).ok());
+    ASSERT_EQ(driver.get(kRows, kKey).value_or(Row()).real, sorted[(sorted.size() - 1) / 2]) << i;
+  }
+  EXPECT_THAT(hex_text(driver.rows("rows-columns").at(0).value),
+              HasSubstr("ffffffffffffffff0000000b09000000000000002a0000"));
+  EXPECT_EQ(driver.rows("rows-quantile-columns").at(0).value.size(), 128U);
+  ASSERT_TRUE(driver.pipe(kNumbers, 7, 0.0, 500).ok());
+  EXPECT_TRUE(driver.rows("rows-quantile-columns").empty());
+}
+
+// A changelog record could hold 65,000 values. Each of the session's columns has a part of them.
+TEST(Columns, HaveAQuantileOfMoreValuesThanARecordHolds) {
+  const auto p95 = RowColumns().quantile(&Row::real, &itself, 0.95);
+  NumberWorld world;
+  world.add(shuffled_numbers(70'000));
+  EXPECT_EQ(world.finish(Shape::kPlain, shaped(Shape::kPlain, p95)).real, 66'500);
+
+  RowColumns many;
+  for (int column = 0; column < 70; ++column) {
+    many = many.quantile(&Row::real, &itself, 0.95);
+  }
+  const Topology topology = shaped(Shape::kSession, many);
+  const std::vector<double> values = shuffled_numbers(1020);
+  NumberWorld sessions;
+  sessions.add(std::span(values).first(1010));
+  sessions.process(topology);
+  sessions.add(std::span(values).subspan(1010), 1020);
+  EXPECT_EQ(sessions.finish(Shape::kSession, topology).real, 969);
 }
 
 TEST(Columns, TakeOnlyTheRecordsThatPassTheirFilter) {
@@ -275,6 +554,7 @@ TEST(Columns, TakeOnlyTheRecordsThatPassTheirFilter) {
            {none.mean(kMember, &itself, &itself, is_small), 14.0 / 6},
            {none.stddev(kMember, &itself, is_small), 1},
            {none.quantile(kMember, &itself, 0.5, is_small), 2},
+           {none.approximate_quantile(kMember, &itself, 0.5, is_small), 2},
            {none.exact_quantile(kMember, &itself, 1, is_small), 3}}) {
     EXPECT_EQ(row_of(columns, {9, 3, std::nan(""), 1, 2, 7}).value().first, expected);
     EXPECT_EQ(row_of(columns, {9}).value().first, std::nullopt);

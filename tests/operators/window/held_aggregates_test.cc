@@ -86,7 +86,7 @@ Long number_of(const Text& value) {
 Text key_of(const Text& value) {
   return value.substr(value.size() - 2, 1);
 }
-// Their sum depends on the order of the additions.
+// They are whole numbers, whose sum needs more digits than a double has.
 double huge(Long number) {
   return static_cast<double>(number + 1) * 1e20 / 7;
 }
@@ -125,12 +125,14 @@ Text expected_value(Function function, const Text& list) {
   std::istringstream in(list);
   Row row;
   Text key;
+  __extension__ __int128 exact = 0;
   for (Long number = 0, time = 0; in >> number >> time >> key; ++row.count) {
     records.emplace_back(number, time);
     row.sum += number;
     row.max = std::max(row.max, number);
-    row.rounded += function == Function::kRoundedColumns ? huge(number) : 0;
+    exact += static_cast<decltype(exact)>(huge(number));
   }
+  row.rounded = function == Function::kRoundedColumns ? static_cast<double>(exact) : 0;
   if (function != Function::kTotals) {
     std::ranges::stable_sort(records, {}, &std::pair<Long, Long>::second);
     row.first = records.front().first;

@@ -27,13 +27,14 @@ QuantileSketch sketch_in(ByteView state) {
   return QuantileSketch(state.substr(4));
 }
 
-std::string merged(ByteView a, ByteView b, Statistic statistic = Statistic::kQuantile) {
+std::string merged(ByteView a, ByteView b, Statistic statistic = Statistic::kApproximateQuantile) {
   std::string state;
   merge_state({statistic}, a, b, state);
   return state;
 }
 
-std::string state_of(std::span<const double> values, Statistic statistic = Statistic::kQuantile) {
+std::string state_of(std::span<const double> values,
+                     Statistic statistic = Statistic::kApproximateQuantile) {
   if (values.size() == 1) {
     std::string state;
     append_state({statistic}, ColumnSample{values.front()}, {}, state);
@@ -100,9 +101,12 @@ TEST(QuantileSketch, HasBounds) {
   EXPECT_EQ(sketch_in(state_of(all.first(1000))).buckets(), 1000U);
   EXPECT_LE(sketch_in(state_of(all.first(1001))).buckets(), 512U);
   EXPECT_LE(sketch_in(state_of(all)).buckets(), 512U);
-  EXPECT_EQ(sketch_in(state_of(all.first(50'000), Statistic::kExactQuantile)).quantile(0.5),
-            1'024'999);
-  EXPECT_ANY_THROW(state_of(all, Statistic::kExactQuantile));
+  EXPECT_EQ(sketch_in(state_of(all.first(50'000), Statistic::kQuantile)).quantile(0.5), 1'024'999);
+  EXPECT_EQ(sketch_in(state_of(all, Statistic::kQuantile)).buckets(), 50'001U);
+  // What release 0.7 has stored for quantile() stays a sketch.
+  EXPECT_EQ(merged(state_of(all.first(2000)), state_of(all.subspan(2000), Statistic::kQuantile),
+                   Statistic::kQuantile),
+            state_of(all));
   std::ranges::transform(values, values.begin(), [](double x) { return std::pow(1.01, x - 1e6); });
   EXPECT_ANY_THROW(state_of(all));
 }

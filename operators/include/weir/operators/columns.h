@@ -84,6 +84,7 @@ class Columns {
   ///@{
   /// Adds the sum, the minimum or the maximum of the results of `value_of`. The sum of no values is
   /// zero, unless its member is optional. An integer member must be as wide as the values.
+  /// Floating-point numbers are added exactly, and only the result is rounded.
   template <class Member, internal::Projection<V> F>
   [[nodiscard]] Columns sum(Member member, F value_of) const {
     return add_sum(member, std::move(value_of));
@@ -150,17 +151,23 @@ class Columns {
     return added;
   }
   /// Adds the least value that is not below `fraction` of all values, such as 0.95. The member is a
-  /// `double`. It is exact up to 1,000 different values. With more, its error is under 1% of both
-  /// that value and the range of all values.
+  /// `double`. It is exact, so the row's different values are stored.
   template <class T, class Owner, internal::Projection<V> F>
   [[nodiscard]] Columns quantile(T Owner::* member, F value_of, double fraction) const {
     return add_quantile("quantile", Statistic::kQuantile, member, std::move(value_of), fraction);
   }
-  /// Like `quantile()`, but always exact. A record takes time in proportion to the different values
-  /// of its row, and more than 50,000 are an error.
+  /// Like `quantile()`, but with a small state. It is exact up to 1,000 different values. With more,
+  /// its error is under 1% of both that value and the range of all values. A stored column continues
+  /// when a program changes from one of the two to the other.
+  template <class T, class Owner, internal::Projection<V> F>
+  [[nodiscard]] Columns approximate_quantile(T Owner::* member, F value_of, double fraction) const {
+    return add_quantile("quantile", Statistic::kApproximateQuantile, member, std::move(value_of),
+                        fraction);
+  }
+  /// Computes the same as `quantile()`, but is another column when a program changes.
   template <class T, class Owner, internal::Projection<V> F>
   [[nodiscard]] Columns exact_quantile(T Owner::* member, F value_of, double fraction) const {
-    return add_quantile("exact quantile", Statistic::kExactQuantile, member, std::move(value_of),
+    return add_quantile("exact quantile", Statistic::kQuantile, member, std::move(value_of),
                         fraction);
   }
 
@@ -245,6 +252,11 @@ class Columns {
     return quantile(member, only_if(std::move(value_of), std::move(filter)), fraction);
   }
   template <class Member, internal::Projection<V> F>
+  [[nodiscard]] Columns approximate_quantile(Member member, F value_of, double fraction,
+                                             Filter filter) const {
+    return approximate_quantile(member, only_if(std::move(value_of), std::move(filter)), fraction);
+  }
+  template <class Member, internal::Projection<V> F>
   [[nodiscard]] Columns exact_quantile(Member member, F value_of, double fraction,
                                        Filter filter) const {
     return exact_quantile(member, only_if(std::move(value_of), std::move(filter)), fraction);
@@ -266,6 +278,8 @@ class Columns {
   WEIR_USAGE(mean, "mean(&Row::member, f[, weight][, filter]): " WEIR_COLUMN);
   WEIR_USAGE(stddev, "stddev(&Row::member, f[, filter]): " WEIR_COLUMN);
   WEIR_USAGE(quantile, "quantile(&Row::member, f, fraction[, filter]): " WEIR_COLUMN);
+  WEIR_USAGE(approximate_quantile,
+             "approximate_quantile(&Row::member, f, fraction[, filter]): " WEIR_COLUMN);
   WEIR_USAGE(exact_quantile, "exact_quantile(&Row::member, f, fraction[, filter]): " WEIR_COLUMN);
 
   template <class Key>
@@ -338,11 +352,31 @@ class Columns {
       internal::require_finite(internal::present(x), column);
     };
     Columns added = fold("sum", member, std::move(value_of), check,
-                         [](auto& total, const auto& x, const std::string& column) {
-                           internal::add_to_column(total, x, column);
+                         []<class T>([[maybe_unused]] T& total, [[maybe_unused]] const T& x,
+                                     [[maybe_unused]] const std::string& column) {
+                           if constexpr (!internal::FloatNumber<T>) {
+                             internal::add_to_column(total, x, column);
+                           }
                          });
+    added.list_.sums.push_back({internal::ColumnSummary(list_.summary).add("sum")});
+    if constexpr (internal::FloatNumber<internal::PlainOf<TypeOf<Member>>>) {
+      added.list_.summary.has_float_sums = true;
+      added.list_.folds.back().merge = nullptr;
+      added.list_.sums.back().merge = [member](Row& row, const Row& other,
+                                               const internal::SumStates& states) {
+        if (internal::is_missing(other.*member)) {
+          states.out.append(states.state);
+        } else if (internal::is_missing(row.*member)) {
+          row.*member = other.*member;
+          states.out.append(states.other);
+        } else {
+          internal::add_to_sum(internal::present(row.*member), internal::present(other.*member),
+                               states);
+        }
+      };
+    }
     if (!std::is_integral_v<internal::PlainOf<TypeOf<Member>>>) {
-      added.list_.summary.depends_on_order = true;  // because of rounding
+      added.list_.summary.depends_on_order = true;  // a part of the sum can overflow or be rounded
     }
     added.list_.summary.has_narrow_sum |=
         sizeof(internal::PlainOf<TypeOf<Member>>) < sizeof(std::int64_t);

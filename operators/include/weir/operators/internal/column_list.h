@@ -18,6 +18,9 @@
 
 namespace weir::internal {
 
+struct NodeSlot;
+class Wiring;
+
 // The aggregate of some records.
 template <class Row>
 struct PartialRow {
@@ -72,10 +75,14 @@ struct ColumnSummary {
   bool may_refuse_record = false;  // by a function of the program, or by a conversion
   bool has_quantiles = false;
   bool compares_times = false;
-  bool has_states = false;
+  bool has_states = false;      // which each row needs
+  bool has_float_sums = false;  // whose states may be missing
   bool has_invalid_quantile = false;
   bool has_invalid_half_life = false;
   bool has_running = false;  // previous() or ewma()
+  // Set for quantiles. It is a pointer so that programs without columns do not link their code.
+  std::unique_ptr<RowStates> (*wrap_states)(std::unique_ptr<RowStates>, const NodeSlot&,
+                                            Wiring&) = nullptr;
   std::string store;
   std::string key_layout;
 
@@ -110,13 +117,19 @@ struct ColumnList {
   };
   struct Fold {
     std::function<void(const V&, Row&)> set;
-    std::function<void(Row&, const Row&)> merge;
+    std::function<void(Row&, const Row&)> merge;  // empty if a Sum does that
   };
 
   struct Stateful {
     StateColumn column;
     std::function<std::optional<ColumnSample>(const V&, Row&)> sample;
     std::function<void(Row&, const Row& other, const MergedState&)> set;
+  };
+
+  struct Sum {
+    std::string column;
+    // Empty unless it has floating-point numbers.
+    std::function<void(Row&, const Row& other, const SumStates&)> merge = {};
   };
 
   // What a column that follows all records of a key gets for each.
@@ -185,7 +198,7 @@ struct ColumnList {
     summary.has_states = true;
     const Statistic statistic = added.column.statistic;
     const bool is_quantile =
-        statistic == Statistic::kQuantile || statistic == Statistic::kExactQuantile;
+        statistic == Statistic::kQuantile || statistic == Statistic::kApproximateQuantile;
     summary.has_quantiles |= is_quantile;
     // The others depend on it through rounding, or through equal timestamps.
     summary.depends_on_order |= !is_quantile;
@@ -226,27 +239,49 @@ struct ColumnList {
     }
     return single;
   }
-  // Merges the columns that have no state and are no distinct counts.
+  // Merges the columns that have no state, are no floating-point sums, and are no distinct counts.
   void merge(Row& row, const Row& other) const {
     for (const Count& count : counts) {
       count_in(row, count) += count_in(other, count);
     }
     for (const Fold& fold : folds) {
-      fold.merge(row, other);
+      if (fold.merge) {
+        fold.merge(row, other);
+      }
     }
   }
-  // Sets the columns that have a state. Returns the merged states, which are valid until the next
-  // call and may be passed to it.
+  // These set the columns that have a state: of a copy of a partial row, or of two merged rows. They
+  // return the states, which are valid until the next call and may be passed to it.
+  ByteView first_states(Row& row, const PartialRow<Row>& partial) {
+    ByteView none;
+    ByteView others = partial.states;
+    merge_stateful(row, none, partial.row, others);
+    merged_states.swap(scratch.append(others));
+    return merged_states;
+  }
   ByteView merge_states(Row& row, ByteView states, const Row& other, ByteView others) {
-    if (stateful.empty()) {
+    if (stateful.empty() && !summary.has_float_sums) {
       return {};
     }
-    scratch.clear();
-    for (const Stateful& one : stateful) {
-      one.set(row, other, merge_state(one.column, states, others, scratch));
+    merge_stateful(row, states, other, others);
+    std::size_t used = scratch.size();
+    for (std::size_t i = 0; summary.has_float_sums && i < sums.size(); ++i) {
+      const std::size_t begin = scratch.size();
+      const SumStates both = begin_sum_state(sums[i].column, states, others, scratch);
+      if (sums[i].merge) {
+        sums[i].merge(row, other, both);
+      }
+      used = end_sum_state(begin, scratch) ? scratch.size() : used;
     }
+    scratch.resize(used);
     merged_states.swap(scratch);
     return merged_states;
+  }
+  void merge_stateful(Row& row, ByteView& states, const Row& other, ByteView& others) {
+    scratch.clear();
+    for (const Stateful& one : stateful) {
+      one.set(row, other, merge_state(one.column, states, others, scratch, quantile_values));
+    }
   }
   void add_distinct_counts(Row& row, std::span<const std::int64_t> new_values,
                            bool is_first) const {
@@ -283,6 +318,8 @@ struct ColumnList {
   std::vector<Count> distinct_counts;
   std::vector<Fold> folds;
   std::vector<Stateful> stateful;
+  std::vector<Sum> sums;
+  RowStates* quantile_values = nullptr;  // borrowed; null where none have moved
   std::vector<std::function<void(const V&, const RunningStep&)>> running;
   std::size_t running_bytes = 0;
   std::vector<std::function<void(Row& to, const Row& from)>> copies;  // by column

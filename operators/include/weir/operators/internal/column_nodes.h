@@ -44,8 +44,11 @@ class ColumnsAggregator {
   ColumnsAggregator(const NodeSlot& slot, Wiring& wiring, const ColumnList<V, Row>& columns)
       : columns_(columns),
         values_(make_distinct_values(slot, wiring, columns.summary.distinct_counts)),
+        quantile_values_(make_value_rows(slot, wiring)),
         survives_errors_(wiring.task().response(ErrorStage::kProcessing) ==
-                         ErrorResponse::kContinue) {}
+                         ErrorResponse::kContinue) {
+    columns_.quantile_values = quantile_values_.get();
+  }
 
   // `states` are those of `row`. The new ones are valid until the next call.
   template <class In>
@@ -77,10 +80,11 @@ class ColumnsAggregator {
     const bool is_first = !row.has_value();
     if (is_first) {
       row = partial.row;
+      states = columns_.first_states(*row, partial);
     } else {
       columns_.merge(*row, partial.row);
+      states = columns_.merge_states(*row, states, partial.row, partial.states);
     }
-    states = columns_.merge_states(*row, states, partial.row, partial.states);
     if (values_ == nullptr) {
       return;
     }
@@ -103,6 +107,7 @@ class ColumnsAggregator {
 
   ColumnList<V, Row> columns_;
   std::unique_ptr<DistinctValues> values_;
+  std::unique_ptr<RowStates> quantile_values_;
   bool survives_errors_;
   std::string trial_;
 };

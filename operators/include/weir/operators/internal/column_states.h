@@ -4,6 +4,8 @@
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/types.h>
 
+#include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -14,13 +16,15 @@
 
 namespace weir::internal {
 
+class RowStates;
+
 enum class Statistic : std::uint8_t {
   kMean,
   kStddev,
   kQuantile,
+  kApproximateQuantile,
   kEarliest,
-  kLatest,
-  kExactQuantile
+  kLatest
 };
 
 struct StateColumn {
@@ -50,9 +54,34 @@ void append_state(const StateColumn& column, const std::optional<ColumnSample>& 
                   RecordOrder order, std::string& out);
 
 // Removes the column's state from the front of both inputs, and appends their union. `others` are
-// of records that arrived later. Throws on an overflow and for invalid bytes.
+// of records that arrived later. `values` has those that a quantile has moved to rows of their own.
+// Throws on an overflow and for invalid bytes.
 MergedState merge_state(const StateColumn& column, ByteView& states, ByteView& others,
-                        std::string& out);
+                        std::string& out, RowStates* values = nullptr);
+
+// The states of two floating-point sums. A sum without one has exactly the value of its member.
+struct SumStates {
+  const std::string& column;
+  ByteView state;
+  ByteView other;
+  std::string& out;  // gets that of both
+};
+// Sets `total` to the number nearest to the exact sum of all values of both. Throws like merge_state.
+template <std::floating_point T>
+void add_to_sum(T& total, T other, const SumStates& states);
+template <class Rep, class Period>
+void add_to_sum(std::chrono::duration<Rep, Period>& total, std::chrono::duration<Rep, Period> other,
+                const SumStates& states) {
+  Rep ticks = total.count();
+  add_to_sum(ticks, other.count(), states);
+  total = std::chrono::duration<Rep, Period>(ticks);
+}
+
+// Removes the state of a sum from the front of both inputs.
+SumStates begin_sum_state(const std::string& column, ByteView& states, ByteView& others,
+                          std::string& out);
+// Sets the size of the state that was begun when `out` had `begin` bytes. False if it is empty.
+bool end_sum_state(std::size_t begin, std::string& out);
 
 inline constexpr std::size_t kEwmaBytes = 28;
 // Adds a value, if there is one, to the state of an exponential average, and returns the average.

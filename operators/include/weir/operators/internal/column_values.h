@@ -1,6 +1,5 @@
 #pragma once
 
-#include <weir/operators/internal/decimal_sum.h>
 #include <weir/operators/internal/projection.h>
 #include <weir/state/decimal.h>
 
@@ -53,6 +52,9 @@ template <class T>
 inline constexpr bool kIsFloatDuration = false;
 template <std::floating_point Rep, class Period>
 inline constexpr bool kIsFloatDuration<std::chrono::duration<Rep, Period>> = true;
+
+template <class T>
+concept FloatNumber = std::is_floating_point_v<T> || kIsFloatDuration<T>;
 
 template <class T>
 concept ExactNumber = std::is_integral_v<T> || kIsWholeDuration<T> || kIsDecimal<T>;
@@ -125,22 +127,17 @@ void set_column(To& member, const From& value, [[maybe_unused]] const std::strin
   }
 }
 
+// For a FloatNumber, see add_to_sum().
 template <class T>
 void add_to_column(T& total, const T& value, [[maybe_unused]] const std::string& column) {
   if constexpr (WholeNumber<T>) {
     if (__builtin_add_overflow(total, value, &total)) [[unlikely]] {
       throw_column_overflow(column);
     }
-  } else if constexpr (kIsWholeDuration<T> || kIsFloatDuration<T>) {
+  } else if constexpr (kIsWholeDuration<T>) {
     typename T::rep ticks = total.count();
     add_to_column(ticks, value.count(), column);
     total = T(ticks);
-  } else if constexpr (std::is_floating_point_v<T>) {
-    const bool was_finite = std::isfinite(total) && std::isfinite(value);
-    total = decimal_sum(total, value, column);
-    if (was_finite && !std::isfinite(total)) [[unlikely]] {
-      throw_column_overflow(column);
-    }
   } else {
     total += value;
   }

@@ -63,7 +63,11 @@ class ColumnsFold {
       } else {
         merge(single, partials[record.number]);
       }
-      return values_.add(single.values, record.number, partials[record.number].values);
+      PartialRow<Row>& partial = partials[record.number];
+      const FoldSpace space = values_.add(single.values, record.number, partial.values);
+      return space == FoldSpace::kLeft && partial.states.size() >= kStatesBytesMax
+                 ? FoldSpace::kPartialFull
+                 : space;
     } catch (...) {
       columns_.summary.rethrow_for(record.key);
     }
@@ -71,6 +75,8 @@ class ColumnsFold {
   void clear() { values_.clear(); }
 
  private:
+  static constexpr std::size_t kStatesBytesMax = 32U << 10U;  // each record copies them
+
   void merge(const PartialRow<Row>& single, PartialRow<Row>& partial) {
     columns_.merge(partial.row, single.row);
     const ByteView states =

@@ -16,7 +16,7 @@
 // GroupedStream::rolling() is a keyed function that keeps its frame as two stacks. New records are
 // pushed onto the back, whose aggregate is in the key's state. Each row of the front has the
 // aggregate of its record and the later ones there, so the oldest leaves without a subtraction. The
-// stacks are stored, so a restart does not change how sums are rounded
+// stacks are stored, so a restart does not change how deviations are rounded
 // (docs/internals/formats/top.md).
 
 namespace weir::internal {
@@ -109,7 +109,7 @@ class RollingFunction {
     });
     if (stacks_->push(encode(single))) {
       back = single.row;
-      back_states.data = columns_.merge_states(back, {}, single.row, single.states);
+      back_states.data = columns_.first_states(back, single);
     } else {
       merge(back, back_states.data, single.row, single.states);
     }
