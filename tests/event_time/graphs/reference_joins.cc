@@ -21,10 +21,6 @@ MaybeRow joined_rows(const Node& node, const Row* left, const Row* right) {
   return exists ? paired(left, right, node.salt) : MaybeRow();
 }
 
-std::pair<Millis, int> exact_time_of(const Event& event) {
-  return {event.time, event.micros};
-}
-
 // Sets `certainty` if that depends on an unknown fraction. The end of kJoinUntil is a millisecond.
 bool are_partners(const Node& node, const Event& a, const Event& b, Certainty& certainty) {
   if (a.is_second == b.is_second || node.op == Op::kJoinForever) {
@@ -49,9 +45,7 @@ Event pair_of_events(const Node& node, const Event& later, const Event& earlier,
   result.value = later.is_second ? paired(&*earlier.value, &*later.value, node.salt)
                                  : paired(&*later.value, &*earlier.value, node.salt);
   result.time = std::max(later.time, earlier.time);
-  result.micros = std::min(later.micros, earlier.micros) == Event::kUnknownMicros
-                      ? Event::kUnknownMicros
-                      : std::max(exact_time_of(later), exact_time_of(earlier)).second;
+  result.micros = later.micros == 0 && earlier.micros == 0 ? 0 : Event::kUnknownMicros;
   result.path = extend_path(later.path, std::to_string(number));
   return result;
 }
@@ -68,9 +62,13 @@ Event unmatched_event(const Step& step, const Event& event, std::size_t number) 
     result.value = row;
   }
   result.time = event.time;
-  result.micros = event.micros;
+  result.micros = event.micros == 0 ? 0 : Event::kUnknownMicros;
   result.path = extend_path(result.path, std::to_string(number));
   return result;
+}
+
+std::pair<Millis, int> exact_time_of(const Event& event) {
+  return {event.time, event.micros};
 }
 
 // `events`: those of one key. Sets `is_certain` to false if another one could be the partner.
