@@ -21,11 +21,21 @@ MaybeRow joined_rows(const Node& node, const Row* left, const Row* right) {
   return exists ? paired(left, right, node.salt) : MaybeRow();
 }
 
-bool are_partners(const Node& node, const Event& a, const Event& b) {
-  const Millis right_after_left = a.is_second ? a.time - b.time : b.time - a.time;
-  return a.is_second != b.is_second &&
-         (node.op == Op::kJoinForever ||
-          (right_after_left >= -node.size && right_after_left <= node.advance));
+// Sets `certainty` if that depends on an unknown fraction. The end of kJoinUntil is a millisecond.
+bool are_partners(const Node& node, const Event& a, const Event& b, Certainty& certainty) {
+  if (a.is_second == b.is_second || node.op == Op::kJoinForever) {
+    return a.is_second != b.is_second;
+  }
+  const Event& left = a.is_second ? b : a;
+  const Event& right = a.is_second ? a : b;
+  const Millis delay = right.time - left.time;
+  const bool is_first = delay == -node.size;
+  const bool is_last = delay == node.advance && node.op != Op::kJoinUntil;
+  if ((is_first || is_last) && std::min(left.micros, right.micros) == Event::kUnknownMicros) {
+    certainty = Certainty::kNothing;
+  }
+  return delay >= -node.size && delay <= node.advance &&
+         (!is_first || right.micros >= left.micros) && (!is_last || right.micros <= left.micros);
 }
 
 // The pairs that one record completes have no defined order.
@@ -104,7 +114,7 @@ Output join_streams(const Step& step) {
     std::vector<bool> is_matched(events.size());
     for (std::size_t later = 0; later < events.size(); ++later) {
       for (std::size_t earlier = 0; earlier < later; ++earlier) {
-        if (are_partners(step.node, events[later], events[earlier])) {
+        if (are_partners(step.node, events[later], events[earlier], output.certainty)) {
           is_matched[later] = is_matched[earlier] = true;
           output.events.push_back(
               pair_of_events(step.node, events[later], events[earlier], output.events.size()));
