@@ -75,7 +75,7 @@ set(weir_unused_by_demo
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http/|lane/|io/shell_command)"
   "^state/serde/(field_codec|json_(kept_numbers|labels|layout|reader|scan|writer)|(list|protobuf)_serde|packed_)"
   "^operators/(calendar|changes|join|window|session)/" "^operators/task/(broadcast_|lane_clock)"
-  "^operators/aggregate/(column|decimal_sum|distinct_values|partial_values|quantile_sketch|rolling)"
+  "^operators/aggregate/(column|distinct_values|partial_values|quantile_sketch|rolling)"
   "^operators/app/(app_pages|app_snapshot_json|lanes_(calls|order|runner|runtime|status)|run_until_signal)"
   "^operators/app/(renamed_topics|replay_plan)" "^operators/plan/user_topics"
   "^operators/optimize/(direct_calls|explain|input_passes|packed_rows)")
