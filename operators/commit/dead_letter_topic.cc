@@ -12,7 +12,8 @@ namespace weir::internal {
 namespace {
 
 constexpr std::chrono::milliseconds kLetterRetentionMin = std::chrono::days(30);
-constexpr std::int64_t kLetterBytesMin = 1 << 20;
+// The limit of an input applies to compressed batches, whose records can be larger.
+constexpr std::int64_t kLetterBytesMin = 8 << 20;
 constexpr std::int64_t kLetterHeaderBytes = 64 << 10;
 
 }  // namespace
@@ -32,7 +33,7 @@ Status create_task_letter_topic(Admin& admin, const AppOptions& options,
   std::int64_t retention_ms = kLetterRetentionMin.count();
   std::int64_t bytes = kLetterBytesMin;
   for (const std::string& source : sources) {
-    // Settings that may not be read count as unlimited.
+    // An input whose settings may not be read counts as one without retention.
     const Result<std::vector<TopicSetting>> read = admin.topic_settings(source);
     if (!read.ok() && is_retriable(read.error().code())) {
       return read.status();
@@ -41,14 +42,13 @@ Status create_task_letter_topic(Admin& admin, const AppOptions& options,
     retention_ms = std::max(retention_ms,
                             values.has_policy("delete") ? values.limit("retention.ms") : INT64_MAX);
     if (const std::int64_t limit = values.limit("max.message.bytes"); limit != INT64_MAX) {
-      bytes = std::max(bytes, limit);
+      bytes = std::max(bytes, limit + kLetterHeaderBytes);
     }
   }
   // Retention would otherwise count from the event time, and delete an old record at once.
   const TopicConfig config{
       {"cleanup.policy", "delete"},
-      {"max.message.bytes",
-       std::to_string(std::min<std::int64_t>(bytes + kLetterHeaderBytes, INT32_MAX))},
+      {"max.message.bytes", std::to_string(std::min<std::int64_t>(bytes, INT32_MAX))},
       {"message.timestamp.type", "LogAppendTime"},
       {"retention.bytes", "-1"},
       {"retention.ms", std::to_string(retention_ms == INT64_MAX ? -1 : retention_ms)}};

@@ -14,7 +14,7 @@ namespace weir::internal {
 std::string task_letter_topic(const AppOptions& options);
 
 // Creates the default one, unless it exists. It keeps a record for 30 days from its write, or as
-// long as any of the `sources` does, and accepts the largest record of those.
+// long as any of the `sources` does, and accepts larger records than those do.
 //
 // Errors: the log's.
 Status create_task_letter_topic(Admin& admin, const AppOptions& options,

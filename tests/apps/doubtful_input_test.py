@@ -49,6 +49,12 @@ class Totals(DoubtCase):
         self.assert_said("in.csv:50002: the last row")
         self.assertEqual(self.values("hourly", f"{text}Total,7,{AT}\n"), [window("02T08", 7), window("02T08", 100000)])
 
+    def test_all_is_a_name_unless_it_has_the_sum(self) -> None:
+        self.assert_refused(f"{HEADER}a,100,{AT}\na,200,{AT}\nall,300,{AT}\n", "--totals-row")
+        text = HEADER + f"a,5,{AT}\na,-3,{AT}\n" * 6000 + f"all-season,7,{AT}\n" + ",,\n" * 200_000
+        for options in ((), ("--totals-row", "skip")):
+            self.assertEqual(self.values("hourly", text, *options), [window("02T08", 12000), window("02T08", 7)])
+
     def test_total_can_be_a_name(self) -> None:
         for rows, sums in (((("a", 1), ("a", 2), ("Total", 4)), (4, 3)), ((("a", 1), ("Total", 1), ("a", 2)), (1, 3)),
                            ((("a", 1), ("a", 2), ("b", 3)), (3, 3)), ((("Total", 0),), (0,))):

@@ -245,7 +245,7 @@ class Writes(DemoCase):
 
     def test_redrive_and_reset_follow_their_previews(self):
         self.click("Dead letters", ".sidebar")
-        self.see_rows("topics", ("Topic", "Pending"), [["shipments.dlq", "5"], ["orders.dlq", "1"]])
+        self.see_rows("topics", ("Topic", "Pending"), [["shipments.dlq", "5"], ["orders.dlq", "2"]])
         self.click("shipments.dlq")
         self.see('[data-table="reasons"]', "the carrier pigeon is fully booked ×3", "the shipment has no address ×2")
         letters = self.console.get("dead-letters/shipments.dlq")["letters"]

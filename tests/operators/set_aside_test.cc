@@ -130,11 +130,11 @@ TEST_F(SetAside, TakesALateRecordAndCreatesItsTopicThen) {
 }
 
 TEST_F(SetAside, KeepsRecordsAsLongAndAsLargeAsTheInputDoes) {
-  const TopicConfig config{{"retention.ms", "-1"}, {"max.message.bytes", "3000000"}};
+  const TopicConfig config{{"retention.ms", "-1"}, {"max.message.bytes", "10000000"}};
   ASSERT_TRUE(world_.backend->admin().create_topic({"archive", 1, config}).ok());
   builder_.from(Topic<Text, Text>{"archive"}).group_by_key().count("counts");
   start();
-  const Text large(2'000'000, 'x');
+  const Text large(9'000'000, 'x');
   send(nullptr, large.c_str(), 0s, "archive");
   EXPECT_EQ(setting_of_letters("retention.ms"), "-1");
   EXPECT_TRUE(letters() == Lines{"null_key null=" + large + "@0"});
@@ -246,6 +246,16 @@ TEST_F(SetAside, TakesARecordForWhichTheProgramFindsNoKey) {
       .count("counts");
   start();
   send("ann", "some", 1s);
+  send("bob", "none", 2s);
+  EXPECT_THAT(letters(), ElementsAre("null_key bob=none@2000"));
+}
+
+TEST_F(SetAside, TakesARecordWithoutAKeyBeforeAPreAggregation) {
+  builder_.from(kIn)
+      .group_by([](const Text& /*value*/) { return std::optional<Text>(); })
+      .pre_aggregate()
+      .count("counts");
+  start();
   send("bob", "none", 2s);
   EXPECT_THAT(letters(), ElementsAre("null_key bob=none@2000"));
 }

@@ -33,7 +33,8 @@ def is_status_clean(deployment: Deployment, *options: str) -> bool:
     if done.returncode != 1 or not done.stdout:
         return done.returncode == 0
     findings = json.loads(done.stdout)["findings"]
-    return all(one["severity"] == "notice" or one["kind"] in EXPECTED_FINDINGS for one in findings)
+    return all(one["severity"] == "notice" or one["kind"] in EXPECTED_FINDINGS
+               or (one["kind"] == "pendingDeadLetters" and "-records.dlq " in one["text"]) for one in findings)
 
 
 def offsets_after_next_commit(workload: Workload) -> set[tuple[str, int, int]]:

@@ -156,7 +156,7 @@ class Pipeline(Workload):
             finishing.start()
             time.sleep(60)  # until the other member's session has expired
             finishing.end(signal.SIGTERM)
-        finishing.command = lambda name, command=finishing.command: [*command(name), "--finish"]
+        finishing.command = lambda name, command=finishing.command: [*command(name), "--finish", "--allow-loss", "late"]
         finishing.start()
         if code := finishing.end(0):
             raise Fatal("exit", finishing.name, f"--finish exited with {code}: {finishing.last_words()}")

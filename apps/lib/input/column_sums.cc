@@ -48,35 +48,18 @@ std::optional<LooseNumber> read_loose_number(std::string_view cell) {
   return number;
 }
 
-bool is_totals_label(std::string_view cell) {
-  constexpr auto kWords = std::to_array<std::string_view>({"total",
-                                                           "totals",
-                                                           "grandtotal",
-                                                           "subtotal",
-                                                           "sum",
-                                                           "overall",
-                                                           "all",
-                                                           "totale",
-                                                           "totales",
-                                                           "totaux",
-                                                           "totaal",
-                                                           "totalt",
-                                                           "summe",
-                                                           "gesamt",
-                                                           "insgesamt",
-                                                           "gesamtsumme",
-                                                           "gesamtergebnis",
-                                                           "somme",
-                                                           "suma",
-                                                           "summa",
-                                                           "razem",
-                                                           "Итого",
-                                                           "合计",
-                                                           "合計"});
+bool is_totals_label(std::string_view cell, TotalsEvidence evidence) {
+  constexpr auto kWords = std::to_array<std::string_view>(
+      {"total",  "totals",    "grandtotal",  "subtotal",       "sum",    "overall",
+       "totale", "totales",   "totaux",      "totaal",         "totalt", "summe",
+       "gesamt", "insgesamt", "gesamtsumme", "gesamtergebnis", "somme",  "suma",
+       "summa",  "razem",     "Итого",       "合计",           "合計"});
   const std::string text = lower_case(cell);
   for (std::size_t begin = 0; begin < text.size();) {
     const std::size_t end = std::min(text.find_first_of(" :()*=_-", begin), text.size());
-    if (std::ranges::contains(kWords, std::string_view(text).substr(begin, end - begin))) {
+    const std::string_view word = std::string_view(text).substr(begin, end - begin);
+    if (std::ranges::contains(kWords, word) ||
+        (word == "all" && evidence == TotalsEvidence::kExactSum)) {
       return true;
     }
     begin = end + 1;
@@ -86,10 +69,10 @@ bool is_totals_label(std::string_view cell) {
 
 }  // namespace
 
-bool has_totals_label(const CsvRecordView& row) {
+bool has_totals_label(const CsvRecordView& row, TotalsEvidence evidence) {
   constexpr std::size_t kLabelBytesMax = 40;
-  return row.fields.size() > 1 && std::ranges::any_of(row.fields, [](std::string_view cell) {
-           return cell.size() <= kLabelBytesMax && is_totals_label(cell);
+  return row.fields.size() > 1 && std::ranges::any_of(row.fields, [=](std::string_view cell) {
+           return cell.size() <= kLabelBytesMax && is_totals_label(cell, evidence);
          });
 }
 

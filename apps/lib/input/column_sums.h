@@ -8,8 +8,10 @@
 
 namespace weir::cli {
 
-// Whether a cell has a word such as "Total" or "Summe".
-bool has_totals_label(const CsvRecordView& row);
+enum class TotalsEvidence : std::uint8_t { kNone, kExactSum };
+
+// Whether a cell has a word such as "Total" or "Summe". "All" is too common to count without a sum.
+bool has_totals_label(const CsvRecordView& row, TotalsEvidence evidence = TotalsEvidence::kNone);
 
 // The sums of the numbers in each column of CSV, by which a row of totals is recognized. They are
 // kept for both decimal marks, so they need no types.

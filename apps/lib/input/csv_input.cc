@@ -65,9 +65,12 @@ Result<const CsvRecordView*> CsvInput::unless_totals(const CsvRecordView* record
   if (record == nullptr || choice == "data" || !converter_.is_data(*record)) {
     return record;
   }
-  const bool looks_like_totals = reader_.is_drained() &&
-                                 (choice == "skip" || sums_.has_sum(*record)) &&
-                                 has_totals_label(*record);
+  const bool may_be_last = reader_.is_drained();
+  const bool has_sum = may_be_last && sums_.has_sum(*record);
+  const bool looks_like_totals =
+      may_be_last && (choice == "skip" || has_sum) &&
+      has_totals_label(
+          *record, has_sum && !sums_.is_full() ? TotalsEvidence::kExactSum : TotalsEvidence::kNone);
   sums_.add(*record);
   if (!looks_like_totals) {
     return record;

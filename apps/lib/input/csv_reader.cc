@@ -153,7 +153,7 @@ class FieldScanner {
 
 void CsvReader::append(std::string_view text, TextEnd end) {
   buffer_.erase(0, at_);
-  at_ = 0;
+  at_ = blank_until_ = 0;
   buffer_ += text;
   end_ = end;
 }
@@ -282,7 +282,8 @@ std::optional<CsvRecord> CsvReader::next() {
 }
 
 bool CsvReader::is_drained() const {
-  for (std::string_view rest = std::string_view(buffer_).substr(at_); !rest.empty();) {
+  std::string_view rest = std::string_view(buffer_).substr(std::max(at_, blank_until_));
+  while (!rest.empty()) {
     const char byte = rest.front();
     if (is_comment(rest, dialect_.comment) || (byte == '`' && rest.starts_with("```"))) {
       rest.remove_prefix(std::min(rest.find_first_of("\r\n"), rest.size()));
@@ -290,10 +291,11 @@ bool CsvReader::is_drained() const {
                byte == dialect_.separator) {
       rest.remove_prefix(1);
     } else {
-      return false;
+      break;
     }
   }
-  return true;
+  blank_until_ = buffer_.size() - rest.size();
+  return rest.empty();
 }
 
 std::optional<std::uint64_t> CsvReader::blocked_line() const {

@@ -98,6 +98,7 @@ class CsvReader {
   std::size_t record_bytes_max_;
   std::string buffer_;
   std::size_t at_ = 0;
+  mutable std::size_t blank_until_ = 0;  // is_drained() has found no row before this
   TextEnd end_ = TextEnd::kOpen;
   std::uint64_t line_ = 1;
   bool skips_line_ = false;  // at_ is in a line that has been returned

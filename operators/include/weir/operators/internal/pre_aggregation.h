@@ -117,6 +117,7 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
 
   void receive(const K* key, const V& value, Flow& flow) override {
     if (is_null_key(key)) {
+      site_.task.set_aside(DropReason::kNullKey, flow, site_.name);
       return;
     }
     if constexpr (kIsOptional<V>) {
