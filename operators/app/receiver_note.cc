@@ -94,8 +94,9 @@ Status ReceiverNote::save() {
   if (topic.id.is_zero()) {
     return note_run();
   }
-  WEIR_TRY_ASSIGN(const GroupDescription group, log_.admin().describe_group(names_.group));
-  if (!group.members.empty()) {
+  // A log that cannot describe groups has only the members of this process.
+  const Result<GroupDescription> group = log_.admin().describe_group(names_.group);
+  if (group.ok() ? !group->members.empty() : group.error().code() != Errc::kUnsupported) {
     return note_run();
   }
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> commits, offsets());

@@ -475,7 +475,8 @@ class Tombstones(ShopCase):
         self.assertEqual(done.returncode, code, self.stderr)
 
     def check(self, is_remote):
-        self.weir("topic", "create", "plans", "--config", "cleanup.policy=compact", "--config", "delete.retention.ms=0")
+        self.weir("topic", "create", "plans", "--config", "cleanup.policy=compact", "--config", "delete.retention.ms=0",
+                  "--config", "segment.bytes=100")
         self.weir("topic", "create", "events")
         self.change_plans(("cy", "old"), ("cy", None), ("ann", "gold"), ("bob", "gold"))
         self.join(is_remote)

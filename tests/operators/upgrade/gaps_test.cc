@@ -63,6 +63,10 @@ class Gaps : public ::testing::Test, public UpgradeWorld {
     const PartitionOffset moved{{topic, PartitionId(0)}, {offset, kNoLeaderEpoch, {}}};
     ASSERT_TRUE(succeeds(memory.make_group(group).value()->commit({&moved, 1})));
   }
+  void expire_offsets(const Text& group) {
+    const TopicPartition in{"in", PartitionId(0)};
+    ASSERT_TRUE(succeeds(memory.admin().delete_group_offsets(group, {&in, 1})));
+  }
   Long result(const Topology& topology, const Text& accepted = "") {
     return run(topology, accepted)["k"];
   }
@@ -188,14 +192,14 @@ TEST_F(Gaps, AProgramWithoutStoresIsRefusedOnceItsOffsetsHaveExpired) {
   add({"1", "2"});
   ASSERT_TRUE(succeeds(create(copy)->start()));  // it records its plan, and commits nothing
   run(copy);
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("wc")));
+  expire_offsets("wc");
   EXPECT_THAT(refusal(copy), HasSubstr("`weir group reset wc --topic in`"));
   set_offset("wc", Offset(2));
   add({"4"});
   run(copy);
   EXPECT_EQ(memory.records({"out", PartitionId(0)}).size(), 3U);
 
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("wc")));
+  expire_offsets("wc");
   ASSERT_TRUE(succeeds(forget_application_plan(memory, files, {"/state", id})));
   run(copy);
   EXPECT_EQ(memory.records({"out", PartitionId(0)}).size(), 6U);
@@ -210,7 +214,7 @@ TEST_F(Gaps, ACallbackContinuesAtItsSavedOffsetsOrIsRefused) {
   set_offset("receiver", Offset(1));
   ASSERT_TRUE(succeeds(note().save()));
 
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("receiver")));
+  expire_offsets("receiver");
   ASSERT_TRUE(succeeds(note().resume(gaps)));
   EXPECT_EQ(memory.admin().group_offsets("receiver").value().at(0).second.offset, Offset(1));
   EXPECT_TRUE(succeeds(gaps.status()));
@@ -219,7 +223,7 @@ TEST_F(Gaps, ACallbackContinuesAtItsSavedOffsetsOrIsRefused) {
   ASSERT_TRUE(succeeds(note().resume(gaps)));
   EXPECT_THAT(gaps.status().error().message(), HasSubstr("offsets 1 to 1 of in-0 were deleted"));
 
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("receiver")));  // after a crash
+  expire_offsets("receiver");  // after a crash
   EXPECT_THAT(note().resume(gaps).error().message(), HasSubstr("would get all records again"));
 }
 

@@ -285,7 +285,7 @@ TEST(Upgrade, RefusesAHandoverWhileReadersAreAtDifferentOffsets) {
   const PartitionOffset ahead{{"in", PartitionId(0)}, {Offset(2), kNoLeaderEpoch, {}}};
   ASSERT_TRUE(world.memory.make_group("wc").value()->commit({&ahead, 1}).ok());
   EXPECT_THAT(world.refusal(with_count({.has_filter = true})), HasSubstr("single offset"));
-  world.run(with_count({}));
+  world.run(with_count({}), "loss:in");
   world.send("a");
   EXPECT_EQ(world.run(with_count({.has_filter = true})), each_has("a", 3));
 }

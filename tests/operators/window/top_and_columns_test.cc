@@ -273,7 +273,7 @@ TEST(WindowUpgrades, RefuseOtherRanksAndClocksButAcceptOtherColumns) {
   EXPECT_THAT(world.refusal(topology(2, false, tens().in_processing_time())),
               HasSubstr("in processing time"));
   world.send("abcd");
-  world.run(topology(2, true, tens()));
+  world.run(topology(2, true, tens()), "loss:rows");
 }
 
 TEST(WindowMistakes, NameTheOperatorAndTheRemedy) {
