@@ -2,10 +2,11 @@
 
 #include "operators/app/stale_rows.h"
 #include "operators/commit/log_scan.h"
-#include "operators/commit/session_keys.h"
 #include "operators/plan/input_uses.h"
 #include "operators/upgrade/plan_registry.h"
 #include "operators/upgrade/processed_input.h"
+
+#include <weir/operators/internal/session_offsets.h>
 
 #include <fmt/format.h>
 
@@ -31,6 +32,17 @@ void note_commit(const CommittedOffset& committed, bool is_of_tasks, InputNote::
       !(is_of_tasks && is_set_by_tool(committed))) {
     noted.read = committed.offset;
   }
+}
+
+// Lanes describe their finished records relative to their offset.
+Status commit_log_start(Backend& log, const std::string& group, bool is_of_tasks,
+                        const PartitionOffset& current, Offset log_start) {
+  PartitionOffset moved{current.first, {log_start, kNoLeaderEpoch, current.second.metadata}};
+  if (!is_of_tasks) {
+    WEIR_TRY_ASSIGN(moved.second.metadata, session_metadata_at(log, group, current, log_start));
+  }
+  WEIR_TRY_ASSIGN(const std::unique_ptr<Group> committer, log.make_group(group));
+  return committer->commit({&moved, 1});
 }
 
 }  // namespace
@@ -222,14 +234,14 @@ Status GapCheck::check_changelogs(const RecordedPlan& before, const RecordedPlan
     }
     WEIR_TRY_ASSIGN(const std::string processed,
                     find_processed_input(log_.admin(), before, next, state.name));
+    // Lanes discard their checkpoints with their changelog.
     WEIR_TRY_ASSIGN(const std::vector<Uuid> checkpoints,
-                    directory_.checkpointed_changelogs(
-                        state.is_lanes ? session_store_name(next.application_id, state.changelog)
-                                       : state.name));
+                    state.is_lanes ? Result<std::vector<Uuid>>(std::vector<Uuid>())
+                                   : directory_.checkpointed_changelogs(state.name));
     if (!processed.empty() && std::cmp_less(checkpoints.size(), state.tasks)) {
       gaps.add(
           state.name,
-          fmt::format("changelog {} was deleted, and this instance has checkpoints of {} of "
+          fmt::format("changelog {} was deleted, and this instance can restore {} of "
                       "its {} partitions, so {} would omit {} (`weir app reset` computes the "
                       "state again)",
                       state.changelog, checkpoints.size(), state.tasks, state.label(), processed));
@@ -269,7 +281,26 @@ Status GapCheck::check(const PlanRegistry& registry, const RecordedPlan& before,
   if (Status found = gaps.status(); !found.ok()) {
     return std::move(found).error().with_context("application " + options_.application_id);
   }
+  commit_accepted_gaps(readers);
   return {};
+}
+
+// A run without unread records can end before its tasks have started.
+void GapCheck::commit_accepted_gaps(const std::vector<Reader>& readers) const {
+  for (const Reader& reader : readers) {
+    if (!options_.auto_offset_reset.empty() ||
+        !note_.inputs.contains({reader.group, reader.topic.name})) {
+      continue;
+    }
+    for (std::size_t i = 0; i < reader.commits.size(); ++i) {
+      const std::optional<CommittedOffset>& committed = reader.commits[i];
+      if (committed.has_value() && committed->offset < reader.offsets[i].log_start) {
+        commit_log_start(log_, reader.group, reader.group == options_.application_id,
+                         {partition_at(reader.topic, i), *committed}, reader.offsets[i].log_start)
+            .ignore("in a group that has members, the reader commits its start");
+      }
+    }
+  }
 }
 
 Status GapCheck::record(const RecordedPlan& plan) {

@@ -23,7 +23,7 @@ class GapCheck {
            const Clock& clock)
       : plan_(plan), options_(options), log_(log), directory_(directory), clock_(clock) {}
 
-  // Writes nothing. Requires: no store is open.
+  // Writes nothing but the offsets after an accepted gap. Requires: no store is open.
   // Errors: kOffsetOutOfRange (a gap), kInvalidConfig (the offsets are gone); the log's.
   Status check(const PlanRegistry& registry, const RecordedPlan& before, const RecordedPlan& next,
                const Migration& migration);
@@ -56,6 +56,7 @@ class GapCheck {
   Result<bool> is_changelog_lost(const RecordedPlan& before, const RecordedState& state) const;
   Status check_changelogs(const RecordedPlan& before, const RecordedPlan& next,
                           const Migration& migration, Gaps& gaps) const;
+  void commit_accepted_gaps(const std::vector<Reader>& readers) const;
   Status write();
 
   const Plan& plan_;

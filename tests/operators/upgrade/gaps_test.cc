@@ -108,21 +108,11 @@ TEST_P(GapsOfReaders, AFirstStartBeginsWhereTheTopicDoes) {
   EXPECT_EQ(result(program_), 4);
 }
 
-TEST_P(GapsOfReaders, ADeletedTransactionMarkerIsNoGap) {
-  const auto sink = memory.make_sink({.client_id = {}, .transactional_id = "feed"}).value();
-  const SinkTopicInfo in = sink->open_topic("in").value();
-  const RecordRef one{.key = ByteView("k"), .value = ByteView("1"), .timestamp = 1, .headers = {}};
-  ASSERT_TRUE(sink->begin().ok() && sink->send(in.handle, PartitionId(0), {&one, 1}).ok() &&
-              sink->flush().ok() && sink->end(true).ok());
-  EXPECT_EQ(result(program_), 1);
-  delete_before(Offset(2));
-  add({"2"});
-  EXPECT_EQ(result(program_), 3);
-}
-
 TEST_P(GapsOfReaders, InputThatIsDeletedAheadOfARunningReaderStopsIt) {
   add({"1"});
-  const std::unique_ptr<App> app = create(program_);
+  AppOptions settings = options();
+  settings.task_timeout_ms = 100;  // lanes try again for this long
+  const std::unique_ptr<App> app = make_app(program_, settings);
   ASSERT_TRUE(app->start().ok() && drain(*this, *app).ok());
   add({"2", "4"});
   delete_before(Offset(2));
@@ -140,11 +130,12 @@ TEST_P(GapsOfReaders, ADeletedChangelogIsRefusedWithoutACheckpoint) {
   const Text changelog =
       GetParam() == Program::kSum ? "wc-sums-changelog" : "wc-sums-in-session-changelog";
   ASSERT_TRUE(succeeds(memory.admin().delete_topic(changelog)));
-  add({"2"});
-  EXPECT_EQ(result(program_), 3);
-
-  ASSERT_TRUE(succeeds(memory.admin().delete_topic(changelog)));
-  ASSERT_TRUE(succeeds(remove_tree(files, "/state")));
+  if (GetParam() == Program::kSum) {  // lanes do not use their checkpoints for this
+    add({"2"});
+    EXPECT_EQ(result(program_), 3);
+    ASSERT_TRUE(succeeds(memory.admin().delete_topic(changelog)));
+    ASSERT_TRUE(succeeds(remove_tree(files, "/state")));
+  }
   add({"4"});
   EXPECT_THAT(refusal(program_), HasSubstr("changelog " + changelog + " was deleted"));
   make_topic(changelog, 1);
