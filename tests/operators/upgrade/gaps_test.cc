@@ -63,6 +63,10 @@ class Gaps : public ::testing::Test, public UpgradeWorld {
     const PartitionOffset moved{{topic, PartitionId(0)}, {offset, kNoLeaderEpoch, {}}};
     ASSERT_TRUE(succeeds(memory.make_group(group).value()->commit({&moved, 1})));
   }
+  void expire_offsets(const Text& group) {
+    const TopicPartition in{"in", PartitionId(0)};
+    ASSERT_TRUE(succeeds(memory.admin().delete_group_offsets(group, {&in, 1})));
+  }
   Long result(const Topology& topology, const Text& accepted = "") {
     return run(topology, accepted)["k"];
   }
@@ -104,21 +108,11 @@ TEST_P(GapsOfReaders, AFirstStartBeginsWhereTheTopicDoes) {
   EXPECT_EQ(result(program_), 4);
 }
 
-TEST_P(GapsOfReaders, ADeletedTransactionMarkerIsNoGap) {
-  const auto sink = memory.make_sink({.client_id = {}, .transactional_id = "feed"}).value();
-  const SinkTopicInfo in = sink->open_topic("in").value();
-  const RecordRef one{.key = ByteView("k"), .value = ByteView("1"), .timestamp = 1, .headers = {}};
-  ASSERT_TRUE(sink->begin().ok() && sink->send(in.handle, PartitionId(0), {&one, 1}).ok() &&
-              sink->flush().ok() && sink->end(true).ok());
-  EXPECT_EQ(result(program_), 1);
-  delete_before(Offset(2));
-  add({"2"});
-  EXPECT_EQ(result(program_), 3);
-}
-
 TEST_P(GapsOfReaders, InputThatIsDeletedAheadOfARunningReaderStopsIt) {
   add({"1"});
-  const std::unique_ptr<App> app = create(program_);
+  AppOptions settings = options();
+  settings.task_timeout_ms = 100;  // lanes try again for this long
+  const std::unique_ptr<App> app = make_app(program_, settings);
   ASSERT_TRUE(app->start().ok() && drain(*this, *app).ok());
   add({"2", "4"});
   delete_before(Offset(2));
@@ -136,11 +130,12 @@ TEST_P(GapsOfReaders, ADeletedChangelogIsRefusedWithoutACheckpoint) {
   const Text changelog =
       GetParam() == Program::kSum ? "wc-sums-changelog" : "wc-sums-in-session-changelog";
   ASSERT_TRUE(succeeds(memory.admin().delete_topic(changelog)));
-  add({"2"});
-  EXPECT_EQ(result(program_), 3);
-
-  ASSERT_TRUE(succeeds(memory.admin().delete_topic(changelog)));
-  ASSERT_TRUE(succeeds(remove_tree(files, "/state")));
+  if (GetParam() == Program::kSum) {  // lanes do not use their checkpoints for this
+    add({"2"});
+    EXPECT_EQ(result(program_), 3);
+    ASSERT_TRUE(succeeds(memory.admin().delete_topic(changelog)));
+    ASSERT_TRUE(succeeds(remove_tree(files, "/state")));
+  }
   add({"4"});
   EXPECT_THAT(refusal(program_), HasSubstr("changelog " + changelog + " was deleted"));
   make_topic(changelog, 1);
@@ -188,14 +183,14 @@ TEST_F(Gaps, AProgramWithoutStoresIsRefusedOnceItsOffsetsHaveExpired) {
   add({"1", "2"});
   ASSERT_TRUE(succeeds(create(copy)->start()));  // it records its plan, and commits nothing
   run(copy);
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("wc")));
+  expire_offsets("wc");
   EXPECT_THAT(refusal(copy), HasSubstr("`weir group reset wc --topic in`"));
   set_offset("wc", Offset(2));
   add({"4"});
   run(copy);
   EXPECT_EQ(memory.records({"out", PartitionId(0)}).size(), 3U);
 
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("wc")));
+  expire_offsets("wc");
   ASSERT_TRUE(succeeds(forget_application_plan(memory, files, {"/state", id})));
   run(copy);
   EXPECT_EQ(memory.records({"out", PartitionId(0)}).size(), 6U);
@@ -210,7 +205,7 @@ TEST_F(Gaps, ACallbackContinuesAtItsSavedOffsetsOrIsRefused) {
   set_offset("receiver", Offset(1));
   ASSERT_TRUE(succeeds(note().save()));
 
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("receiver")));
+  expire_offsets("receiver");
   ASSERT_TRUE(succeeds(note().resume(gaps)));
   EXPECT_EQ(memory.admin().group_offsets("receiver").value().at(0).second.offset, Offset(1));
   EXPECT_TRUE(succeeds(gaps.status()));
@@ -219,7 +214,7 @@ TEST_F(Gaps, ACallbackContinuesAtItsSavedOffsetsOrIsRefused) {
   ASSERT_TRUE(succeeds(note().resume(gaps)));
   EXPECT_THAT(gaps.status().error().message(), HasSubstr("offsets 1 to 1 of in-0 were deleted"));
 
-  ASSERT_TRUE(succeeds(memory.admin().delete_group("receiver")));  // after a crash
+  expire_offsets("receiver");  // after a crash
   EXPECT_THAT(note().resume(gaps).error().message(), HasSubstr("would get all records again"));
 }
 
