@@ -172,6 +172,10 @@ Status GapCheck::check_tombstones(const Reader& reader, std::size_t index,
   const PartitionOffsets& offsets = reader.offsets[index];
   WEIR_TRY_ASSIGN(const std::optional<Offset> horizon, log_.admin().tombstone_horizon(partition));
   if (horizon.has_value()) {
+    // Whoever rewinds a reader without state asks for the records that exist now.
+    if (!reader.feeds_stores && !reader.has_positions && is_set_by_tool(committed)) {
+      noted.horizon = *horizon;
+    }
     // Retention raises the horizon too.
     if (*horizon > std::max({committed.offset, noted.horizon, offsets.log_start}) &&
         gaps.add(

@@ -27,6 +27,9 @@ class GapCheck {
   // Errors: kOffsetOutOfRange (a gap), kInvalidConfig (the offsets are gone); the log's.
   Status check(const PlanRegistry& registry, const RecordedPlan& before, const RecordedPlan& next,
                const Migration& migration);
+  // Call it after check(), before the plan is recorded. Without a note, a later start would take a
+  // changelog that has yet to be created for a deleted one. Errors: the log's.
+  Status ensure_note() { return stored_.empty() ? write() : Status(); }
   // Call it after check(), once the plan is recorded and its topics exist. Errors: the log's.
   Status record(const RecordedPlan& plan);
 

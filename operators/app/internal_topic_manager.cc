@@ -361,6 +361,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
     correct_shared_plans_settings(log_.admin());
   }
   WEIR_TRY(rewind_recreated_inputs(topics, known));
+  WEIR_TRY(gaps_.has_value() ? gaps_->ensure_note() : Status());
   WEIR_TRY(migrator_.apply(migration, std::move(next), topics.internal_topics));
   WEIR_TRY(create_topics(topics));
   WEIR_TRY(gaps_.has_value() ? gaps_->record(migrator_.recorded()) : Status());

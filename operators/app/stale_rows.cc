@@ -101,7 +101,11 @@ Result<std::optional<std::int64_t>> count_stale_rows(Backend& log, const Plan& p
     return !keys.empty();
   };
   WEIR_TRY(scan_live_partition(log, {name, input.partition}, Offset(0), insert).status());
-  WEIR_TRY(scan_committed(log, {input.topic.name, input.partition}, Offset(0), erase).status());
+  // After a split of the tasks, the records of a row can be in another partition.
+  for (std::int32_t i = 0; i < input.topic.partitions && !keys.empty(); ++i) {
+    const PartitionId partition((input.partition.value() + i) % input.topic.partitions);
+    WEIR_TRY(scan_committed(log, {input.topic.name, partition}, Offset(0), erase).status());
+  }
   return std::optional(static_cast<std::int64_t>(keys.size()));
 }
 
