@@ -124,6 +124,30 @@ TEST_P(GapsOfReaders, InputThatIsDeletedAheadOfARunningReaderStopsIt) {
   EXPECT_EQ(last_counts("out"), (Counts{{"k", 1}}));
 }
 
+// As after a reset to the end, the group has offsets before the application has a plan.
+TEST(InterruptedStart, LeavesNoGapWhereverItEnds) {
+  const Topology program = topology_of(Program::kSum);
+  const auto number = [](const char* text) {
+    return RecordRef{.key = ByteView("k"), .value = ByteView(text), .timestamp = 1, .headers = {}};
+  };
+  for (std::uint64_t call = 0;; ++call) {
+    UpgradeWorld world;
+    world.produce("in", 0, {number("1"), number("2")});
+    const PartitionOffset moved{{"in", PartitionId(0)}, {Offset(1), kNoLeaderEpoch, {}}};
+    ASSERT_TRUE(succeeds(
+        world.memory.make_group(world.options().application_id).value()->commit({&moved, 1})));
+    test::DyingBackend dying(world.memory);
+    dying.die_at(call);
+    world.backend = &dying;
+    const bool has_started = world.make_app(program, world.options())->start().ok();
+    world.backend = &world.memory;
+    EXPECT_EQ(world.run(program)["k"], 2) << "call " << call;
+    if (has_started) {
+      break;
+    }
+  }
+}
+
 TEST_P(GapsOfReaders, ADeletedChangelogIsRefusedWithoutACheckpoint) {
   add({"1"});
   run(program_);
