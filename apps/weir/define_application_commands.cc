@@ -113,7 +113,8 @@ void add_dlq_selection(CLI::App& command, DlqOptions& options) {
   add_dlq_topic(command, options);
   command.add_option("--session", options.session, "Only records of this session");
   one_of(command.add_option("--reason", options.reason, "Only records with this reason"),
-         {"permanent", "exhausted", "gap_timeout", "quarantined", "crash_loop"});
+         {"permanent", "exhausted", "gap_timeout", "quarantined", "crash_loop", "late", "null_key",
+          "failed_row"});
   command
       .add_option("--error", options.error,
                   "Only records with this whole error message, or this error class")

@@ -91,12 +91,12 @@ const std::array kProperties{
                          .one_of = "FailOnInvalidTimestamp,LogAndSkipOnInvalidTimestamp,"
                                    "UsePartitionTimeOnInvalidTimestamp",
                          .doc = "How to handle a record with a negative timestamp."},
-    Property<AppOptions>{.name = "errors.dead.letter.queue.topic.name",
-                         .member = &AppOptions::dead_letter_topic,
-                         .one_of = {},
-                         .doc =
-                             "An existing topic for dead-letter records; empty: "
-                             "`<application.id>-records.dlq`, which is created at its first use."},
+    Property<AppOptions>{
+        .name = "errors.dead.letter.queue.topic.name",
+        .member = &AppOptions::dead_letter_topic,
+        .one_of = {},
+        .doc = "An existing topic for dead-letter records; empty: the application's id with the "
+               "suffix -records.dlq, which is created at its first use."},
     Property<AppOptions>{
         .name = "weir.memory.max.bytes",
         .member = &AppOptions::memory_max_bytes,

@@ -54,8 +54,9 @@ class AveragesWithGrace(GraceCase):
     def test_a_late_quote_counts_only_by_default(self):
         quotes = [("A", BEGIN, 1), ("A", BEGIN + 2 * DAY, 2), ("A", BEGIN + 1000, 4)]
         self.assertEqual(self.averages("--calendar", "day", quotes=quotes), self.sums(quotes, DAY))
-        self.assertEqual(self.averages("--calendar", "day", "--grace", "1h"), self.sums(quotes[:2], DAY))
-        self.assertIn("late", self.stderr)
+        self.assertEqual(self.averages("--calendar", "day", "--grace", "1h", "--allow-loss", "late"),
+                         self.sums(quotes[:2], DAY))
+        self.assertIn("set aside 1 record with reason late", self.stderr)
 
     def test_refuses_to_show_a_table_without_its_closed_windows(self):
         same = ("--window", "1d", "--application-id", "daily", "--output", "days", "--until-end")

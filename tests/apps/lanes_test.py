@@ -72,8 +72,8 @@ class Lanes(Case):
 
     def test_a_record_without_a_key_is_not_dropped_silently(self):
         self.weir("produce", "chat", stdin=b"hello\n")
-        done = subprocess.run(self.command("chat_bot", "--until-end"), capture_output=True, timeout=TIMEOUT, check=True)
-        self.assertIn(b"lanes drop records without a key", done.stderr)
+        self.assert_fails(1, "set aside 1 record with reason null_key", program="chat_bot", arguments=("--until-end",))
+        self.assertEqual(self.weir("consume", "chat.dlq"), b"hello\n")
 
     def test_they_answer_are_described_and_start_anew_behind_a_reset(self):
         self.say("a=hi", "b=hello", "a=", "a=bye")

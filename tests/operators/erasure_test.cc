@@ -133,7 +133,11 @@ struct ErasureWorld : EmbeddedLogWorld {
   Result<std::vector<Text>> erase() {
     Admin& admin = backend->admin();
     WEIR_TRY_ASSIGN(const auto plan, read_application_plan(*backend, files, {"/state", "demo"}));
-    for (const char* topic : {"in", "right", "out"}) {
+    std::vector<Text> topics{"in", "right", "out"};
+    if (admin.describe_topic("demo-records.dlq").ok()) {
+      topics.emplace_back("demo-records.dlq");
+    }
+    for (const Text& topic : topics) {
       const TopicPartition partition{topic, PartitionId(0)};
       WEIR_TRY_ASSIGN(const PartitionOffsets offsets, admin.offsets(partition));
       WEIR_TRY(admin.delete_records(partition, offsets.high_watermark));

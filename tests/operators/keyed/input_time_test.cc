@@ -122,6 +122,7 @@ TEST(DisjointInputs, AreReportedByEveryOperatorWithSeveralInputs) {
 TEST(DisjointInputs, AreReportedDespiteAFewRecordsThatOverlap) {
   for (const bool has_seconds : {false, true}) {
     PipelineWorld world;
+    world.settings.timestamp_unit = "ms";
     world.send({"test", {"test", 1, 0}});
     for (Number i = 0; i < 50; ++i) {
       const Text key = std::to_string(i);

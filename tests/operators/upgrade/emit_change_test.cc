@@ -28,10 +28,9 @@ Topology windows(Emit emit, Shape shape = Shape::kTable) {
   }
   const auto counts = keys.windowed_by(TimeWindows::tumbling(std::chrono::hours(1), kNoGrace))
                           .emit(emit)
-                          .count({"windows"})
-                          .to_stream(kUpdatesAsEvents);
+                          .count({"windows"});
   if (shape == Shape::kSummed) {
-    counts
+    counts.to_stream(kUpdatesAsEvents)
         .map([](const Windowed<Text>& window, const std::optional<Long>& count) {
           return std::pair(window.key, *count);
         })

@@ -40,7 +40,7 @@ Text key_of(const Windowed<Text>& window, const Text& /*value*/) {
 template <class Key>
 Texts copied(const Stream<Key, Text>& results) {
   return results.to_table(KvStore<Key, Text>{"copy"})
-      .to_stream()
+      .to_stream(kUpdatesAsEvents)
       .map([](const Key& window, const Text& value) {
         return std::pair(window.key, std::to_string(window.start) + " " + value);
       });

@@ -147,10 +147,10 @@ TEST(DistinctCounts, AreNotKeptWithoutTheirValues) {
   EXPECT_EQ(world.run(distinct_counts_in("q"), "rename:p=q,rename:p-distinct=q-distinct"),
             each_has("a", 1));
   world.send("a");
-  EXPECT_EQ(world.run(distinct_counts_in("r"), "discard:q,rename:q-distinct=r-distinct"),
+  EXPECT_EQ(world.run(distinct_counts_in("r"), "discard:q,rename:q-distinct=r-distinct,loss:r"),
             each_has("a", 1));
   world.send("a");
-  EXPECT_EQ(world.run(distinct_counts_in("s"), "rename:r=s,discard:r-distinct,discard:r"),
+  EXPECT_EQ(world.run(distinct_counts_in("s"), "rename:r=s,discard:r-distinct,discard:r,loss:s"),
             each_has("a", 1));
 }
 
