@@ -206,7 +206,7 @@ TEST_F(FileRunWork, AHandoverForwardsWhatATopicWould) {
   ASSERT_EQ(rows.size(), 2U);
   EXPECT_EQ(rows[0].key, "w1");
   EXPECT_EQ(rows[0].value, 2);
-  EXPECT_TRUE(results->dropped.empty());
+  EXPECT_EQ(results->dropped, (std::map<std::string, std::uint64_t>{{"null_key", 2}}));
 }
 
 // Without the topic, the window would not see the time of a record that the filter drops.

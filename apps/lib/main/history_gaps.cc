@@ -77,14 +77,17 @@ Status check_history(HistoryLog& history, const Topology& topology, const AppOpt
   return {};
 }
 
-Status warn_of_gaps(HistoryLog& history, const internal::UserTopics& topics,
-                    const cli::Notices& notices) {
+void limit_history(HistoryLog& history, const cli::Notices& notices) {
   for (const TopicPartition& partition : history.limit()) {
     notices.warn(
         fmt::format("{} is left out, because earlier records of its keys are behind an open "
                     "transaction or have not been uploaded; replay again later",
                     partition.to_string()));
   }
+}
+
+Status warn_of_gaps(HistoryLog& history, const internal::UserTopics& topics,
+                    const cli::Notices& notices) {
   for (const auto& [partition, offsets] : history.stored_offsets()) {
     if (offsets.last_stable < offsets.high_watermark) {
       notices.warn(fmt::format(

@@ -62,6 +62,7 @@ Status Replay::open(Backend& stored, const cli::Notices& notices) {
   WEIR_TRY_ASSIGN(history_,
                   HistoryLog::open(stored, stored_inputs(trial_.topics), request_.extent));
   WEIR_TRY(skip_unneeded_input(stored));
+  limit_history(*history_, notices);
   WEIR_TRY(request_.accepts_loss ? Status()
                                  : check_history(*history_, trial_.topology, trial_.options));
   WEIR_TRY(warn_of_gaps(*history_, trial_.topics, notices));
