@@ -22,6 +22,9 @@ TimestampAssigner::TimestampAssigner(SourceEntry* extractor, const Options& opti
 // A record whose own timestamp is small too has been given these times on purpose. Finer units are
 // in the future, and so are left to the FutureGuard.
 void TimestampAssigner::check_unit(Timestamp extracted, Timestamp of_record) {
+  if (!is_unit_open_ || extracted <= 0) [[likely]] {
+    return;
+  }
   constexpr Timestamp kYear2000 = 946'684'800'000;
   const std::string_view unit = likely_time_unit(extracted, extracted);
   if (!unit.empty() && extracted < kYear2000 && of_record >= kYear2000) {
@@ -62,9 +65,7 @@ std::size_t TimestampAssigner::assign(std::span<RecordView> records, RecordConte
           return static_cast<std::size_t>(&record - records.data());
         }
         time = extracted.timestamp;
-        if (is_unit_open_ && time > 0) [[unlikely]] {
-          check_unit(time, record.timestamp);
-        }
+        check_unit(time, record.timestamp);
         fractions.add(record.offset, extracted);
       } catch (...) {
         exception = std::current_exception();

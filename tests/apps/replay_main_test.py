@@ -184,7 +184,8 @@ class Replays(ShopCase):
         self.run_program("fixed", "--finish", "--allow-loss", "late")
         self.assertEqual([json.loads(line)["cents"] for line in self.lines("weir", "consume", "shop-records.dlq")],
                          [4, 8])
-        self.assertEqual(len(self.lines("weir", "dlq", "list", "shop-records.dlq", "--reason", "late", "-o", "json")), 2)
+        late = self.lines("weir", "dlq", "list", "shop-records.dlq", "--reason", "late", "-o", "json")
+        self.assertEqual(len(late), 2)
         status = subprocess.run(self.command("weir", "status"), capture_output=True, text=True, check=False)
         self.assertIn("shop-records.dlq has 2 dead-letter records", status.stdout)
         self.run_program("fixed", "--until-end")

@@ -17,6 +17,11 @@ struct LooseNumber {
   std::array<double, 2> divisors = {1, 1};  // if a point is the decimal mark, and if a comma is
   bool is_negative = false;
 
+  void add_digit(char digit, const std::array<bool, 2>& follows_mark) {
+    digits = (digits * 10) + (digit - '0');
+    divisors[0] *= follows_mark[0] ? 10 : 1;
+    divisors[1] *= follows_mark[1] ? 10 : 1;
+  }
   double magnitude(std::size_t mark) const { return digits / divisors[mark]; }
 };
 
@@ -34,9 +39,7 @@ std::optional<LooseNumber> read_loose_number(std::string_view cell) {
       if (has_ended) {
         return std::nullopt;  // such as a date
       }
-      number.digits = (number.digits * 10) + (byte - '0');
-      number.divisors[0] *= has_mark[0] ? 10 : 1;
-      number.divisors[1] *= has_mark[1] ? 10 : 1;
+      number.add_digit(byte, has_mark);
     } else if (byte == '.' || byte == ',') {
       has_mark[byte == '.' ? 0 : 1] = true;
     } else {

@@ -477,6 +477,7 @@ TEST(Columns, ContinueTheStatesOfRelease07) {
 // The numbers from 1 to `count`, which must be no multiple of 7919.
 std::vector<double> shuffled_numbers(std::int64_t count) {
   std::vector<double> values;
+  values.reserve(static_cast<std::size_t>(count));
   for (std::int64_t i = 0; i < count; ++i) {
     values.push_back(static_cast<double>((i * 7919 % count) + 1));
   }
